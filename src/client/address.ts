@@ -27,3 +27,8 @@ export function parseAddress(text: string): Address | null {
   }
   return /^[^\s:@,/[\]]+$/.test(host) || IPV6.test(host) ? { host, port } : null;
 }
+
+/** True for addresses that only this machine can reach. */
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
+}

@@ -459,6 +459,7 @@ function withConnectTimeout(transport: Transport, deadlineMs: number): Transport
     database,
     login,
     reports,
+    mayLackTls: transport.mayLackTls === true,
     connectMs,
     ...(transport.atEndOfTurn === undefined ? {} : { atEndOfTurn: transport.atEndOfTurn }),
     callsChanged: (change) => transport.callsChanged?.(change),

@@ -25,6 +25,8 @@ export interface Transport {
   readonly database?: number | undefined;
   /** The user that every connection logs in as. Without it, connections don't log in. */
   readonly login?: Login | null;
+  /** Whether a connection can be without TLS on a real network. */
+  readonly mayLackTls?: boolean;
   /**
    * Calls back when the program's current work is done, before any I/O. The client uses it to batch
    * commands. Default: `clock.soon`, which may come later.

@@ -1,3 +1,4 @@
+import { LOGIN_ADVICE } from '../base/redis-logins.ts';
 import { type Edition, NEWEST_EDITION } from '../lua/edition.ts';
 import { RESP_MEASURE, type ReplyMeasure } from './commands/reply-size.ts';
 import { COSTS } from './costs.ts';
@@ -21,6 +22,8 @@ const rules = {
   databaseRules: true,
   /** A change of the keys that a user may read takes a revision (access/permission-history.ts). */
   permissionRevisions: true,
+  /** A user that is new, or newly has CHANGES or a database, gets no earlier changes. */
+  feedsBeginWithPermission: true,
   /** A BITFIELD that only reads needs no permission to write its key. */
   readingBitfields: true,
   /** A session records whether a stored error came from the command itself or from the cluster. */
@@ -59,6 +62,8 @@ const rules = {
   anyConstantBy: true,
   /** A distance is multiplied by 10,000 before it is rounded, as in Redis. That can change a digit. */
   roundsScaledDistances: true,
+  /** What CONFIG SET says about Redis's settings for logins. A script can see it through TRANSACTION. */
+  loginAdvice: LOGIN_ADVICE as ReadonlyMap<string, string>,
   /** How the error about too many elements ends. */
   elementsAdvice: ' for a command on the elements of one key: send them in several commands',
 

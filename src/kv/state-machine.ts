@@ -9,7 +9,7 @@ import {
 } from '../base/log/feature-level.ts';
 import type { Index, Revision } from '../base/log/ids.ts';
 import { asResult, error, OK, type Reply } from '../base/replies/reply.ts';
-import { readChanges } from './access/permission-history.ts';
+import { newFeeds, readChanges } from './access/permission-history.ts';
 import { databaseRefusal } from './access/refusal.ts';
 import type { Account } from './access/users.ts';
 import { belowCeiling, mayOutgrow } from './ceiling.ts';
@@ -222,6 +222,10 @@ export class StateMachine extends StateView {
     if (!rules.permissionRevisions) return;
     for (const change of readChanges(before, parts.users.accounts, work))
       parts.permissionHistory.add(change, this.entry.beginChange(false));
+    // No feed is open that could cross these, so they take no revision.
+    if (!rules.feedsBeginWithPermission || this.state.revision === 0) return;
+    for (const change of newFeeds(before, parts.users.accounts))
+      parts.permissionHistory.add(change, this.state.revision);
   }
 
   /**

@@ -151,7 +151,19 @@ export abstract class StateView {
   }
 
   /** All users with their permissions. Only ACL SETUSER and ACL DELUSER change them. */
-  get users(): Readonly<Pick<Users, 'changes' | 'default' | 'find' | 'all'>> {
+  get users(): Readonly<
+    Pick<
+      Users,
+      | 'changes'
+      | 'default'
+      | 'find'
+      | 'all'
+      | 'accounts'
+      | 'admitAnonymous'
+      | 'areUnprotected'
+      | 'hasAdministrator'
+    >
+  > {
     return this.state.parts.users;
   }
 
@@ -243,8 +255,8 @@ export abstract class StateView {
   }
 
   /** See `PermissionHistory.lastChange`. */
-  lastPermissionChange(user: string, prefix: string, from: number): Revision | null {
-    return this.state.parts.permissionHistory.lastChange(user, prefix, from);
+  lastPermissionChange(user: string, prefix: string, from: number, database = 0): Revision | null {
+    return this.state.parts.permissionHistory.lastChange(user, prefix, from, database);
   }
 
   /** Visits the key of every change since a revision (`History.visitKeys`). */

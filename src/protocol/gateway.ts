@@ -17,7 +17,16 @@ import type { Limits } from '../base/limits.ts';
  *
  * gateway-introduction.ts has further arguments of PROBE and ATTACH, and deliveries.ts the subcommands
  * for subscribers.
+ *
+ * One subcommand is for the gateway itself. DKVS's own clients reach the members with it, so that their
+ * logins travel only on the gateway's connections:
+ *
+ *     MEMBER host:port               relays the rest of a new connection to that member, or fails
  */
+
+export const TO_MEMBER = 'MEMBER';
+/** The error for MEMBER, after which the gateway closes the connection. */
+export const MEMBER_UNREACHED = "ERR the gateway doesn't reach that member";
 
 /** A link carries single commands, and gets DKVS's error codes; or it is relayed, and is treated like a
  *  client of `--follower standalone`. */

@@ -17,11 +17,13 @@ export interface Failure {
  * another node. `emptied`: the other members know this name with another directory. `removed`: this node
  * isn't a member any more. `second`: it has begun a cluster beside its own. `diverged`: a majority has
  * other data after the same entry. `disk`: the disk failed while the node ran. `directory`, `address`:
- * found by the host before the start. `locked`: another process uses the data directory.
+ * found by the host before the start. `locked`: another process uses the data directory. `open`: the
+ * cluster admits anonymous clients, and the settings forbid that.
  */
 export type FailureCode =
   | Refusal['kind']
   | 'settings'
+  | 'open'
   | 'foreign'
   | 'emptied'
   | 'removed'

@@ -47,8 +47,8 @@ export interface Service {
   readonly address: Address;
   /** The number of connected clients. */
   readonly clients: number;
-  /** Whether the log's first command must come from this service, because it creates the first user. */
-  readonly awaitsFirstUser: boolean;
+  /** Whether this node should become the leader, because it has the password that closes the cluster. */
+  readonly needsToLead: boolean;
   /** What the node still holds for clients that have left. */
   leftovers(): readonly string[];
   /** Why this node can't take writes, or stand in for another voter; null if it can. */

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
+import { isLoopback } from '../client/address.ts';
 import { SharedLookup } from '../nodejs/network/lookup.ts';
-import { isLoopback } from './settings/member-addresses.ts';
 
 /** How often the names of the other members are resolved again, because they may not exist yet. */
 const LOOK_MS = 10_000;

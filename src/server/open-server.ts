@@ -49,9 +49,9 @@ type Given = Pick<
 >;
 type Optional = Pick<
   NodeOptions,
-  | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits' | 'prefersLeader')
+  | ('adminPassword' | 'failureWithoutUsers' | 'follower' | 'isListEditable' | 'limits')
   | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'sentinelPort' | 'trace')
-  | 'setup'
+  | ('prefersLeader' | 'setup')
 >;
 
 /** The settings of `openServer`. */
@@ -65,7 +65,7 @@ export interface ServerSettings extends Given, Partial<Optional> {
   /** The previous secret while the secret is being rotated, which some members may still have; null or
    *  absent if there is none. */
   readonly oldPeerSecret?: Uint8Array | null;
-  /** The user that a new cluster begins with. Default: admin. */
+  /** The user that an unprotected cluster gets. Default: admin. */
   readonly adminUser?: string;
   /** The memory that the node may use; null or absent: what its cgroup or machine has. */
   readonly memoryLimitBytes?: number | null;
@@ -146,13 +146,15 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
   const directory = await openDataDirectory(settings.dataDirectory, settings.log, onLost);
   if ('remedy' in directory) throw new StartError(directory);
   const { promise: joined, resolve: established } = settlable();
+  const usersChecked = settlable();
+  if (settings.failureWithoutUsers === undefined) usersChecked.resolve();
   const configuration = await joinedBy(settings, directory);
   const options = [acceptLogger(settings.log), new SharedLookup(), settings.tls ?? null] as const;
   const peerPort = settings.canBeCutOff === true ? settings.listenPeers?.port : undefined;
   const cutOff = peerPort === undefined ? null : new CutOffNetwork(peerPort, ...options);
   const network = cutOff ?? new NodeNetwork(...options);
   const replica = await openReplica(
-    settings,
+    { ...settings, onUsersChecked: usersChecked.resolve },
     configuration,
     directory,
     network,
@@ -172,7 +174,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     })
       .then(unwatch)
       .then(directory.release);
-  const unheard = await listen(replica, replica.view.self);
+  const unheard = await Promise.race([listen(replica, replica.view.self), failure]);
   if (unheard !== null) {
     // `stop` never resolves if the replica fails while it is stopping.
     await Promise.race([stop(), failure]);
@@ -191,7 +193,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
     locate: (member, place) => replica.peers.locate(member, place),
     members: () => replica.knownMembers,
-    joined,
+    joined: usersChecked.promise.then(() => joined),
     waitingFor: () => replica.waitingFor,
     failure,
     stop,
@@ -237,7 +239,7 @@ async function joinedBy(
 }
 
 async function openReplica(
-  settings: ServerSettings,
+  settings: ServerSettings & Pick<NodeOptions, 'onUsersChecked'>,
   joined: Uint8Array | null,
   { disk, claim, release }: OpenDirectory,
   network: NodeNetwork,

@@ -14,7 +14,6 @@ import {
   stopping,
 } from './log-lines.ts';
 import type { RunningServer, ServeSettings, StartServer } from './serve-contract.ts';
-import { WITHOUT_TLS } from './settings/open-network.ts';
 import { serveSettings } from './settings/serve-settings.ts';
 
 // The life of a node, from its settings to its stop. `dkvs serve` and `startNode` share it.
@@ -55,7 +54,6 @@ export function prepareNode(
   first = starting(serve);
   const size = serve.members.length;
   if (size > 0 && size % 2 === 0) log(evenSize(size));
-  if (serve.isExposed && serve.tls === null) log(WITHOUT_TLS);
   for (const [name, advice] of LOGIN_ADVICE)
     if (env[environmentName(name)]) log(ignoredVariable(environmentName(name), advice));
   return serve;

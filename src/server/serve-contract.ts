@@ -3,6 +3,7 @@ import type { Address } from '../client/address.ts';
 import type { Log } from '../platform/log.ts';
 import type { Announced } from '../protocol/announced.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
+import type { Failure } from '../replica/failure.ts';
 import type { FollowerMode } from '../service/options.ts';
 import type { JoinSettings } from './joining/join-cluster.ts';
 import type { RunningServer as NodeServer } from './open-server.ts';
@@ -36,14 +37,14 @@ export interface ServeSettings extends PeerSecrets {
   /** Where to listen for browsers and monitoring; null: nowhere. */
   readonly http: Address | null;
   /**
-   * The first user of a new cluster, as whom this node also joins or leaves; null: no password was
+   * The user that an unprotected cluster gets, as whom this node also joins or leaves; null: no password was
    * given.
    */
   readonly administrator: Administrator | null;
   /** Where the secrets were read from; absent: not from files. */
   readonly secretPaths?: SecretPaths;
-  /** Other machines can reach this node, and --insecure wasn't given, so the node must be secured. */
-  readonly isExposed: boolean;
+  /** Stops the node if its cluster turns out to admit anonymous clients. Absent if that is allowed. */
+  readonly failureWithoutUsers?: Failure | undefined;
   /** The node's TLS files; null if no connection uses TLS. */
   readonly tls: ServerTlsFiles | null;
   readonly log: Log;

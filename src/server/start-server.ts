@@ -79,7 +79,6 @@ export const startServer: StartServer<StartedServer> = async (settings) => {
     listenClients: settings.listen,
     adminPassword: administrator?.password ?? null,
     ...(administrator === null ? {} : { adminUser: administrator.user }),
-    expectsUsers: settings.isExposed || administrator !== null,
     ...(tls === null ? {} : { tls: tls.policy }),
     canBeCutOff: settings.isSupervised,
     raftTiming: timingFor(heartbeatMs, electionTimeoutMs),

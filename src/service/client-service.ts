@@ -46,13 +46,13 @@ export class ClientService implements Service {
   private settings: ChangedSettings | null = null;
 
   constructor(replica: ReplicaContext, options: NodeOptions) {
-    const { machine, storage, turns, view } = replica;
+    const { machine, view } = replica;
     const measurements = new Measurements(options.clock, machine);
     this.context = {
       ...replica,
       options,
       subscriptions: new Subscriptions(machine, options.limits, () => this.recentMessagesBytesMax),
-      firstAdministrator: new FirstAdministrator(options, storage, machine, turns),
+      firstAdministrator: new FirstAdministrator(replica, options),
       traces: new Traces(options.clock, view),
       slowLog: new SlowLog(options.clock, options.log, machine, measurements),
       measurements,
@@ -71,8 +71,8 @@ export class ClientService implements Service {
     return this.node.connections.size;
   }
 
-  get awaitsFirstUser(): boolean {
-    return this.context.firstAdministrator.isAwaited;
+  get needsToLead(): boolean {
+    return this.context.firstAdministrator.canClose;
   }
 
   /** Recent messages use the clients' memory, but at most half of what the clients leave free. A small
@@ -155,7 +155,7 @@ export class ClientService implements Service {
   work(nowMs: number): void {
     this.router.reads.run(nowMs);
     this.node.clients.replyRoom.run(nowMs);
-    this.context.firstAdministrator.run(this.log);
+    this.context.firstAdministrator.run(nowMs);
   }
 
   stalled(nowMs: number): void {
@@ -264,11 +264,8 @@ export class ClientService implements Service {
   }
 
   applied(entry: Entry, reply: Reply): void {
-    const { firstAdministrator, slowLog, subscriptions, traces } = this.context;
-    if (entry.type === EntryType.Command) {
-      firstAdministrator.hasCommands();
-      this.router.forwarder.ownResults.applied(reply);
-    }
+    const { slowLog, subscriptions, traces } = this.context;
+    if (entry.type === EntryType.Command) this.router.forwarder.ownResults.applied(reply);
     this.reviewUsers(false);
     this.reviewSettings();
     const { audiences } = subscriptions;
@@ -283,10 +280,9 @@ export class ClientService implements Service {
   }
 
   installed(info: SnapshotInfo): void {
-    const { firstAdministrator, subscriptions } = this.context;
+    const { subscriptions } = this.context;
     this.node.waiting.stateReplaced();
     this.router.forwarder.ownResults.installed();
-    firstAdministrator.hasCommands();
     this.proposals.jumped(info);
     subscriptions.jumped();
     this.reviewUsers(true);

@@ -1,6 +1,7 @@
 import type { Reply } from '../base/replies/reply.ts';
 import type { Passwords } from '../platform/passwords.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
+import type { Failure } from '../replica/failure.ts';
 import type { ReplicaOptions } from '../replica/options.ts';
 import type { Probe } from '../replica/probe.ts';
 import type { Request } from './requests/request.ts';
@@ -60,13 +61,14 @@ export interface NodeOptions extends ReplicaOptions {
   readonly passwords: Passwords;
   /** How many sockets of clients the process may open; no limit by default. */
   readonly socketsMax?: number;
-  /** Creates the user `admin` if the cluster is new (access/first-administrator.ts); null or absent: no
-   *  user is created. */
+  /** Closes an unprotected cluster (access/first-administrator.ts); null or absent: no user is created. */
   readonly adminPassword?: Uint8Array | null;
   /** The name of the administrator, as a byte string. Default: admin. */
   readonly adminUser?: string;
-  /** Warns if clients need no login (access/open-cluster-notice.ts). Default: false. */
-  readonly expectsUsers?: boolean;
+  /** Stops a node without `adminPassword` if its cluster is unprotected. Absent if that is allowed. */
+  readonly failureWithoutUsers?: Failure | undefined;
+  /** With either of those two: called once, when the node has loaded its users and continues. */
+  readonly onUsersChecked?: () => void;
   readonly requestTiming: RequestTiming;
   /** What this node does with replicated commands while it doesn't lead. Default: redirect. */
   readonly follower?: FollowerMode;

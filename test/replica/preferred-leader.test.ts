@@ -132,6 +132,7 @@ class Preference {
   readonly preferred = new PreferredLeader(
     this.context as unknown as ReplicaContext,
     this.node.raft,
+    { needsToLead: false },
   );
   transfers = 0;
 

@@ -182,7 +182,6 @@ export class World {
       network: new LendingNetwork(this.network.attach(host, process)),
       adminPassword: node.adminPassword,
       adminUser: node.adminUser,
-      expectsUsers: node.adminPassword !== null,
       peerAuth: this.secret && {
         secret: this.secret,
         oldSecret: this.oldSecret,

@@ -1,7 +1,7 @@
 import { defaultLimits } from '../../base/limits.ts';
 import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { type Index, revision } from '../../base/log/ids.ts';
-import { ADMINISTRATOR } from '../../kv/access/user.ts';
+import { ADMINISTRATOR, ADMINISTRATOR_RULES, DEFAULT_NAME } from '../../kv/access/user.ts';
 import { History } from '../../kv/changes/history.ts';
 import { KeyWriter } from '../../kv/changes/key-writer.ts';
 import { Stream } from '../../kv/collections/streams/stream.ts';
@@ -32,10 +32,13 @@ export function changedState(
   else restoreAtTime(state, old, meta.index, resetMs);
   if (adminHash === null) return state;
   state.raiseFeatureLevel(LEVEL_WITH.users);
-  const rules = ['reset', 'on', `#${adminHash}`, 'allkeys', 'allchannels', 'allcommands'];
-  const refusal = state.parts.users.set(ADMINISTRATOR, rules);
-  if (refusal === null) return state;
-  throw new BackupError(`can't create the user ${ADMINISTRATOR}: ${refusal.text}`);
+  const { users } = state.parts;
+  const { areUnprotected } = users;
+  const refusal = users.set(ADMINISTRATOR, ['reset', `#${adminHash}`, ...ADMINISTRATOR_RULES]);
+  if (refusal !== null)
+    throw new BackupError(`can't create the user ${ADMINISTRATOR}: ${refusal.text}`);
+  if (areUnprotected) users.set(DEFAULT_NAME, ['off']);
+  return state;
 }
 
 /** Takes over a state as if it had been saved at `timeMs`. The keys that change get the next revision. */

@@ -1,9 +1,16 @@
 import { ExitCode } from '../../nodejs/exit.ts';
 import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
 import { commonOptions, resolveSettings, type Settings } from '../../nodejs/settings/settings.ts';
+import {
+  adminFlagsOf,
+  administratorOf,
+  adminPasswordOption,
+  adminUserOption,
+} from '../../server/settings/admin-password.ts';
 import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { memoryLimitOption, sharedMemoryFlag } from '../../server/settings/memory-limit.ts';
+import { refuseMisplaced } from '../../server/settings/misplaced.ts';
 import {
   followerModeOf,
   followerOption,
@@ -12,6 +19,7 @@ import {
   sentinelMastersOf,
   sentinelMastersOption,
   sentinelPortOf,
+  serveOptions,
 } from '../../server/settings/serve-settings.ts';
 import { sizeFlagsOf, sizeOptions } from '../../server/settings/sizes.ts';
 import type { CliCommand } from '../command.ts';
@@ -75,6 +83,9 @@ export const clusterOptions: readonly OptionSpec[] = [
   },
 ];
 
+/** The settings of nodes that a local cluster chooses itself. */
+const OVERRIDDEN = /^(tls|tls-cert|tls-key|http)$/;
+
 const clusterCommand: CliCommand = {
   name: 'cluster',
   group: 'cluster',
@@ -93,6 +104,7 @@ const clusterCommand: CliCommand = {
     '"reconnect". For all these, the NAME "leader" means the current leader.',
     'SIGUSR2 to the cluster starts all nodes that have stopped.',
     '"replace" gives a node whose data directory is lost a new copy of the data.',
+    'With --admin-password-file or DKVS_ADMIN_PASSWORD, the cluster gets an administrator, and is closed.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
     'In such a cluster, n1 becomes the first leader only if that user may run STATUS and TRANSFER.',
   ],
@@ -104,7 +116,7 @@ const clusterCommand: CliCommand = {
     'dkvs cluster cut-off leader',
     'dkvs cluster stop',
   ],
-  options: [...clusterOptions, ...loginOptions],
+  options: [...clusterOptions, adminPasswordOption, adminUserOption, ...loginOptions],
   actions: CLUSTER_ACTIONS,
   async run({ settings, positionals, allCommands }, io) {
     if (positionals[0] === DETACHED && process.connected) return await runDetached(io, runCluster);
@@ -118,6 +130,14 @@ const clusterCommand: CliCommand = {
       io.stdout.write(`${doneText(request.action, name)}\n`);
       return ExitCode.Ok;
     }
+    // The nodes read a file only if the environment names it.
+    const passedOn = io.env['DKVS_CONFIG'] === settings.source?.file ? serveOptions : [];
+    refuseMisplaced(
+      settings,
+      'local cluster',
+      passedOn.map(({ name }) => name).filter((name) => !OVERRIDDEN.test(name)),
+    );
+    const administrator = administratorOf(settings, io.env);
     await checkNotRunning(directory, controlCommand(io, directory, 'stop'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
@@ -140,7 +160,8 @@ const clusterCommand: CliCommand = {
       ],
       isTls: settings.flag('tls'),
       http: httpPortOf(settings),
-      login: await login(),
+      adminFlags: administrator && adminFlagsOf(settings, io.env),
+      login: (await login()) ?? administrator,
       io,
     });
   },

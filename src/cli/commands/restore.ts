@@ -10,17 +10,14 @@ import {
 } from '../../backup/restore/restore.ts';
 import { hex } from '../../base/bytes/bytes.ts';
 import { counted } from '../../base/texts.ts';
+import { isLoopback } from '../../client/address.ts';
 import { ExitCode, usageError } from '../../nodejs/exit.ts';
 import { installNodeNative } from '../../nodejs/native.ts';
 import { shellWord } from '../../nodejs/quoting.ts';
 import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
 import type { Settings } from '../../nodejs/settings/settings.ts';
 import { certificateFiles, secretFiles } from '../../nodejs/tls/local-certificates.ts';
-import {
-  isLoopback,
-  numberedMembers,
-  parseMembers,
-} from '../../server/settings/member-addresses.ts';
+import { numberedMembers, parseMembers } from '../../server/settings/member-addresses.ts';
 import type { CliCommand } from '../command.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { newPasswordOption, passwordHasher, usersWarning } from '../restore/administrator.ts';

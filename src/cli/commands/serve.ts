@@ -91,7 +91,9 @@ function failureOf(error: unknown, serve: ServeSettings, settings: Settings, io:
   if (!(error instanceof Error) || isBug(error) || error instanceof CliError) return error;
   const service = ownService(io.env);
   const message = explained(error, serve, settings, service);
-  const isRemoved = error instanceof StartError && error.failure.code === 'removed';
+  const code = error instanceof StartError ? error.failure.code : null;
+  if (code === 'open') return new CliError(ExitCode.Usage, message);
+  const isRemoved = code === 'removed';
   // A script may rely on the usual code, so a unit has to ask for the one after which it doesn't restart.
   const staysStopped = isRemoved && service !== null && io.env['STAY_STOPPED_IF_REMOVED'] === '1';
   if (!staysStopped) return new CliError(ExitCode.Other, message);

@@ -40,7 +40,7 @@ export const command: CliCommand = {
     '--json prints one object with nodes (name, isLeader, error), total (connections), programs (user,',
     'name, address, gateway, connections), commands (name) and keys (database, key). All but nodes also',
     'have commandsPerSecond, msPerSecond, timeShare, inBytesPerSecond and outBytesPerSecond.',
-    'The exit code is 5 if no member could measure.',
+    'The exit code is 5 if members are missing, and no leader could measure.',
   ],
   examples: ['dkvs top', 'dkvs top --seconds 2 --json', 'dkvs top --seconds 10 --rows 30'],
   options: [
@@ -67,6 +67,7 @@ export const command: CliCommand = {
       const load = checked(await meter.measure(seconds === null ? DURATION_MS : 1000 * seconds));
       const lines = isJson ? [topJson(load, rows ?? ROWS)] : topLines(io, load, rows ?? ROWS);
       io.stdout.write(linesText(lines));
+      checkLeader(load);
       return ExitCode.Ok;
     });
   },
@@ -76,6 +77,13 @@ export const command: CliCommand = {
 function checked(load: ClusterLoad): ClusterLoad {
   if (load.nodes.some(({ error }) => error === null)) return load;
   const text = `No member could measure its load. ${missingNodes(load).join('. ')}.`;
+  throw new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
+}
+
+/** The leader does most of the work, so the tables mislead without it. @throws CliError */
+function checkLeader({ nodes }: ClusterLoad): void {
+  if (nodes.some(({ isLeader }) => isLeader) || nodes.every(({ error }) => error === null)) return;
+  const text = 'No leader has measured its load, so the figures may be far too low.';
   throw new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
 }
 

@@ -8,8 +8,9 @@ import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { dkvsProgram } from '../../nodejs/package-root.ts';
 import { withoutSettings } from '../../nodejs/settings/environment.ts';
 import { NO_TLS } from '../../nodejs/tls/local-certificates.ts';
+import { NO_ADMINISTRATOR } from '../../server/settings/admin-password.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
-import { NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
+import { NO_OLD_SECRET } from '../../server/settings/peer-secret.ts';
 import { NO_HTTP } from '../local/local-page.ts';
 import { exitText, Supervisor } from '../local/supervisor.ts';
 import { readLog } from './logs.ts';
@@ -52,7 +53,13 @@ export class DemoCluster extends Supervisor {
     super({
       members,
       directory,
-      flags: () => [...NO_OTHER_SECRETS, ...NO_TLS.flags, ...NO_HTTP, '--sentinel-port=off'],
+      flags: () => [
+        NO_OLD_SECRET,
+        ...NO_ADMINISTRATOR,
+        ...NO_TLS.flags,
+        ...NO_HTTP,
+        '--sentinel-port=off',
+      ],
       onExit: (name, exit) => {
         if (exit.wanted) return;
         broken.resolve(new CliError(ExitCode.Other, `${name}: ${exitText(exit)}`));

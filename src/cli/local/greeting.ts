@@ -17,6 +17,8 @@ export interface StartedCluster {
   readonly pageUrl: string | null;
   /** The file of the certificate authority; null without TLS. */
   readonly authority: string | null;
+  /** The user to log in as; null unless the cluster was given a password. */
+  readonly user: string | null;
   readonly isInBackground: boolean;
 }
 
@@ -51,7 +53,9 @@ export function greeting(cluster: StartedCluster, io: Io): readonly string[] {
   return sections.flatMap((lines) => (lines ? [...lines, ''] : []));
 }
 
-function examples({ members, leader, gateway, authority }: StartedCluster, io: Io): string[] {
+function examples(cluster: StartedCluster, io: Io): string[] {
+  const { members, leader, gateway, authority, user } = cluster;
+  const login = user === null ? '' : `--user ${shellWord(user)} --askpass `;
   const { port } = members[0]!;
   const dkvs = commandFor(io);
   const file = authority === null ? null : shellWord(resolve(authority));
@@ -60,12 +64,13 @@ function examples({ members, leader, gateway, authority }: StartedCluster, io: I
   return [
     ...(isDefault ? [] : [`export DKVS_CONNECT=${members.map(formatAddress).join(',')}`]),
     ...(file === null ? [] : [`export DKVS_TLS_CA=${file}`]),
+    ...(user === null ? [] : [`export DKVS_USER=${shellWord(user)}`]),
     `${dkvs} set greeting hello`,
     `${dkvs} get greeting`,
     `${dkvs} status`,
-    `redis-cli ${file === null ? '' : `--tls --cacert ${file} `}${redisPort} set greeting hello`,
+    `redis-cli ${file === null ? '' : `--tls --cacert ${file} `}${login}${redisPort} set greeting hello`,
     // nc can't follow a redirect, so it needs the leader's address.
-    ...(file !== null || leader === null
+    ...(file !== null || leader === null || user !== null
       ? []
       : [
           `nc ${leader.host} ${leader.port}        while ${leader.name} leads; then type: GET greeting`,

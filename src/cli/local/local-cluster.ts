@@ -13,8 +13,9 @@ import { isAccessError } from '../../protocol/access-errors.ts';
 import { ListenError } from '../../server/gateway/gateway-listeners.ts';
 import type { OpenGateway } from '../../server/gateway/open-gateway.ts';
 import type { LocalGateway } from '../../server/http/site.ts';
+import { NO_ADMINISTRATOR } from '../../server/settings/admin-password.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
-import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
+import { localPeerSecret, NO_OLD_SECRET } from '../../server/settings/peer-secret.ts';
 import { secureClient } from '../connect.ts';
 import { type Io, paint, type Style } from '../output/io.ts';
 import { LivePanel } from '../output/live-panel.ts';
@@ -65,6 +66,8 @@ export interface LocalClusterOptions {
   readonly isTls?: boolean;
   /** The port of the live page; null or absent if the page is off. */
   readonly http?: HttpPort | null;
+  /** The flags that name the nodes' administrator; null or absent if they get none. */
+  readonly adminFlags?: readonly string[] | null;
   /** The login with which the panel asks the nodes for their state. */
   readonly login?: Login | null;
   readonly nodes?: Pick<SupervisorOptions, 'program' | 'onPid'>;
@@ -81,6 +84,7 @@ export class LocalCluster {
   private readonly client: Client;
   private readonly tls: LocalTls;
   private readonly login: Login | null;
+  private readonly isClosed: boolean;
   private readonly lost: LostNodes;
   private readonly nodes: NodeControl;
   private readonly logs: ClusterLogs;
@@ -116,7 +120,8 @@ export class LocalCluster {
       directory,
       flags: (member) => [
         `--peer-secret-file=${secretFile}`,
-        ...NO_OTHER_SECRETS,
+        NO_OLD_SECRET,
+        ...(options.adminFlags ?? NO_ADMINISTRATOR),
         ...tls.flags,
         ...NO_HTTP,
         // One address from a variable or a file can't be right for all nodes.
@@ -135,6 +140,7 @@ export class LocalCluster {
       hintAfterFailedStart: (name, lastLines) => this.remedyFor(name, lastLines),
     });
     this.login = login;
+    this.isClosed = Boolean(options.adminFlags);
     this.lost = new LostNodes(this.supervisor, tls.client);
     this.client = secureClient({ tls: tls.client, login }, { nodes: members.map(formatAddress) });
     this.nodes = new NodeControl(this.supervisor, this.lost, this.client);
@@ -350,6 +356,7 @@ export class LocalCluster {
       gateway: localGateway && { url: redisUrl!, port: localGateway.port },
       pageUrl: this.page?.url ?? null,
       authority: this.tls.authority,
+      user: this.isClosed ? (this.login?.user ?? null) : null,
       isInBackground: background !== undefined,
     };
     for (const line of greeting(started, this.io)) this.panel.say(line);

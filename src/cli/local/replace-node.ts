@@ -7,6 +7,7 @@ import type { ClientTls } from '../../nodejs/tls/settings.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { isPassing } from '../../server/joining/join-cluster.ts';
 import { listMembers } from '../../server/joining/member-list.ts';
+import { NO_ADMINISTRATOR } from '../../server/settings/admin-password.ts';
 import { secureClient } from '../connect.ts';
 import type { SpecialStart, Supervisor } from './supervisor.ts';
 
@@ -34,9 +35,10 @@ export async function replaceNode(
     // If the node still runs, its memory is a copy of the data. It is stopped only once a majority has
     // confirmed a leader.
     await listMembers(client);
+    const login = (await isOpen(security.tls, nodes)) ? null : security.login;
     await supervisor.kill(name);
     if (!stopping.aborted)
-      await supervisor.startWith(name, joining(supervisor, name, nodes, security.login));
+      await supervisor.startWith(name, joining(supervisor, name, nodes, login));
     while (supervisor.isRunning(name)) {
       const members = await listMembers(client).catch((error) => {
         if (isPassing(error)) return [];
@@ -51,6 +53,20 @@ export async function replaceNode(
   } finally {
     stopping.removeEventListener('abort', close);
     close();
+  }
+}
+
+/** Whether a client without a login may manage the cluster. A node with a password would close it. */
+async function isOpen(tls: ClientTls | false, nodes: readonly string[]): Promise<boolean> {
+  const client = secureClient({ tls, login: null }, { nodes, deadlineMs: DEADLINE_MS });
+  try {
+    await client.command(['ACL', 'USERS']);
+    return true;
+  } catch (error) {
+    if (error instanceof DkvsError && isAccessError(error.message)) return false;
+    throw error;
+  } finally {
+    client.close();
   }
 }
 
@@ -75,15 +91,15 @@ function joining(
   login: Login | null,
 ): SpecialStart {
   const self = supervisor.member(name);
-  // The usual empty --admin-password-file would override the variable.
-  const isKept = (arg: string) => !/^--(cluster|admin-password-file)=/.test(arg);
+  // The usual --admin-password-file would override the variable.
+  const isKept = (arg: string) => !/^--(cluster|admin-password-file|admin-user)=/.test(arg);
   return {
     args: (usual) => [
       ...usual.filter(isKept),
       `--join=${nodes.join()}`,
       `--address=${formatAddress(self)}@${self.peerPort}`,
       `--replace=${name}`,
-      login === null ? '--admin-password-file=' : `--admin-user=${login.user}`,
+      ...(login === null ? NO_ADMINISTRATOR : [`--admin-user=${login.user}`]),
     ],
     env: login === null ? {} : { DKVS_ADMIN_PASSWORD: Buffer.from(login.password).toString() },
   };

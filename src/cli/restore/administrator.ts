@@ -34,11 +34,9 @@ export function passwordHasher(settings: Settings): RestoreChoices['hashPassword
 export function usersWarning({ backup, cluster }: Restore): string | null {
   const { users } = decodeParts(backup.state.parts);
   const isReset = cluster.adminHash !== null;
-  if (users.changes === 0) {
-    return isReset
-      ? 'this data has no users, so clients need no login until "dkvs acl setuser default off"'
-      : null;
-  }
+  if (isReset && users.areUnprotected)
+    return `this data needed no login. The user default is off now, so clients need one, such as ${ADMINISTRATOR}`;
+  if (users.changes === 0) return null;
   const names = users
     .all()
     .filter(({ permissions }) => permissions.user.isOn)

@@ -1,5 +1,6 @@
 import { unreachable } from '../../base/assert.ts';
 import { defaultLimits } from '../../base/limits.ts';
+import { MEMBER_UNREACHED } from '../../protocol/gateway.ts';
 import {
   CommandConnection,
   type ConnectionErrorCode,
@@ -19,7 +20,7 @@ import type { Read } from '../requests/read.ts';
 import { type Sessions, Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
 import { OTHER_CLUSTER } from './findings.ts';
-import { type ClusterCheck, Handshake } from './handshake.ts';
+import { type ClusterCheck, Handshake, type Route } from './handshake.ts';
 import { isPassingRefusal } from './login.ts';
 
 const FORWARD = encodeRequest(['CLIENT', 'CAPA', 'forward']);
@@ -115,7 +116,7 @@ function textBytes(value: RespValue): number {
 
 /** The node to which a connection leads. */
 export interface ConnectionOwner extends ClusterCheck {
-  readonly address: Address;
+  readonly route: Route;
   opened(nodeId: string | null): void;
   /** Called once, when the connection takes no more commands. @param errorCode null: this side ended
    *  it */
@@ -152,17 +153,18 @@ export class Connection extends CommandConnection<Attempt> {
 
   /** @param sessions null: this connection sends no writes with a session */
   constructor(transport: Transport, owner: ConnectionOwner, sessions: Sessions | null) {
-    const setup = new Handshake(transport, sessions, owner);
+    const { route } = owner;
+    const setup = new Handshake(transport, sessions, owner, route);
     super(
       transport.network,
       transport.clock,
-      owner.address,
+      route.gateway ?? route.address,
       () => setup.requests(),
       transport.connectMs,
     );
     this.setup = setup;
     this.transport = transport;
-    this.address = owner.address;
+    this.address = route.address;
     this.owner = owner;
   }
 
@@ -260,6 +262,9 @@ export class Connection extends CommandConnection<Attempt> {
         return false;
       case 'other-cluster':
         this.rejectCluster();
+        return false;
+      case 'not-relayed':
+        this.destroy(move.text, move.text === MEMBER_UNREACHED ? 'beyond-gateway' : 'old-gateway');
         return false;
       default:
         return unreachable(move);

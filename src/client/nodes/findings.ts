@@ -25,6 +25,8 @@ const ERROR_TEXTS: Record<FindingCode, string> = {
   closed: 'it closes connections without an answer',
   foreign: 'not a DKVS client port',
   'other-cluster': OTHER_CLUSTER,
+  'beyond-gateway': "the gateway doesn't reach it",
+  'old-gateway': 'to reach it through the gateway, upgrade the gateway to 0.17',
   crowded: CROWDED,
   untried: 'not asked in time',
   'checks-login': "it runs, but hasn't answered the login yet",

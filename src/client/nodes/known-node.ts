@@ -7,6 +7,7 @@ import type { Sessions } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
 import { type Attempt, Connection, type ConnectionOwner, SILENT_MS_MAX } from './connection.ts';
 import type { Finding } from './findings.ts';
+import type { Route } from './handshake.ts';
 import {
   ASK_HEALTH,
   ASK_MEMBERS,
@@ -43,6 +44,8 @@ export interface NodeContext {
   readonly clusterIds: Set<string>;
   /** The cluster id that a node of `Nodes.all` has shown most recently; null if none has. */
   latestClusterId: string | null;
+  /** The given addresses that have turned out to be gateways. */
+  readonly gateways: Set<KnownNode>;
   /** All connections that aren't closed. */
   readonly connections: Set<Connection>;
   /** Called when a node has answered a probe. */
@@ -115,7 +118,7 @@ export class KnownNode implements ConnectionOwner {
   private dialPriority(opened: () => void): Connection {
     const { connections, sessions, transport } = this.context;
     const owner: ConnectionOwner = {
-      address: this.address,
+      route: this.route,
       needsProof: this.needsProof,
       identified: (clusterId) => this.identified(clusterId),
       opened,
@@ -247,6 +250,20 @@ export class KnownNode implements ConnectionOwner {
   }
 
   // The members of `ConnectionOwner`.
+
+  /** A client that was given a gateway dials only given addresses. It may lack the nodes' TLS, and must
+   *  not send its login across the network without it. */
+  get route(): Route {
+    const { address, context, origin } = this;
+    if (origin === 'given')
+      return { address, gateway: null, onGateway: () => context.gateways.add(this) };
+    const gateways = [...context.gateways];
+    const best =
+      gateways.find(({ answering }) => answering !== null) ??
+      gateways.find(({ errorCode }) => errorCode === null) ??
+      gateways[0];
+    return { address, gateway: best?.address ?? null, onGateway: null };
+  }
 
   get needsProof(): boolean {
     return this.origin === 'discovered' && this.context.clusterIds.size > 0;

@@ -56,6 +56,7 @@ export class Nodes {
       silentAfterMs,
       clusterIds: new Set(),
       latestClusterId: null,
+      gateways: new Set(),
       connections: new Set(),
       probed: (node) => this.probed(node),
     };

@@ -94,6 +94,11 @@ export class LeaderTracker implements NodeWatcher {
     return this.members.nodes;
   }
 
+  /** Whether the first list of the members is on its way. */
+  get isLearning(): boolean {
+    return this.members.isLearning;
+  }
+
   get isForwarded(): boolean {
     return this.target !== null && !leads(this.target);
   }

@@ -9,6 +9,7 @@ import { Step } from '../batches/step.ts';
 import type { Link } from '../cluster/link.ts';
 import { errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
+import type { Input } from '../connections/input.ts';
 import { attachCommand, exchange, openLink, usableLink } from '../connections/links.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES } from '../constants.ts';
 import type { Outcome } from '../retry-budget.ts';
@@ -32,7 +33,7 @@ export function* relay(connection: Connection): Task {
   connection.activity = 'relayed';
   if (current !== null) {
     current.tell(attachCommand(connection, 'relayed'), 1);
-    yield* copy(connection, current);
+    if (yield* prepare(connection, current)) yield* copy(connection, current);
   } else if (!isSubscriber) yield* copyAtFollower(connection);
   connection.finish();
 }
@@ -48,7 +49,10 @@ function copyAtFollower(connection: Connection): Task {
       const isAbandoned = connection.state === 'abandoned';
       if (tracker.destination !== null && !isAbandoned) {
         const link = yield* openLink(connection, () => tracker.follower, 'relayed');
-        if (link !== null && (yield* copy(connection, link))) return 'done';
+        if (link !== null && (yield* prepare(connection, link))) {
+          yield* copy(connection, link);
+          return 'done';
+        }
       }
       if (!retries.hasRunOut && !isAbandoned)
         return tracker.destination === null ? 'leaderless' : 'failed';
@@ -60,20 +64,30 @@ function copyAtFollower(connection: Connection): Task {
 }
 
 /** @returns false if the link has closed before it got any of the client's bytes */
-function* copy(connection: Connection, link: Link): Task<boolean> {
-  const { input, setup } = connection;
+function* prepare({ setup }: Connection, link: Link): Task<boolean> {
   if (setup.capabilities.length > 0 && setup.state.transaction === 'none')
     link.tell(setup.capabilities, 1);
-  if ((yield* exchange(link, CATCH_UP)) === null) return false;
+  return (yield* exchange(link, CATCH_UP)) !== null;
+}
+
+/** Copies bytes between the client and the link, until one of them ends. */
+export function* copy(connection: Connection, link: Link): Task {
+  const { context, input, setup } = connection;
   if (connection.link !== link) connection.link?.retire();
   connection.link = link;
+  let login = loginIn(input.commands);
   const parsed = input.unparse();
-  if (parsed === null) return true;
+  if (parsed === null) return;
   setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
   const subscriptions = subscriptionsOf(connection);
   subscriptions.pin();
   link.listener = (reply) => {
     connection.isAdmitted ||= provesLogin(reply);
+    if (login !== null && login.repliesBefore-- === 0) {
+      // The gateway needs a login to learn the members, and may have no other clients.
+      if (!isError(reply)) context.tracker.loggedIn(login.bytes);
+      login = null;
+    }
     if (!subscriptions.take(reply)) connection.send(reply);
     return true;
   };
@@ -84,5 +98,13 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
     if (connection.mustEnd || (connection.hasInputEnded && input.isExhausted)) link.end();
     yield;
   }
-  return true;
+}
+
+/** The AUTH in the handshake of one of DKVS's own clients; null if there is none. */
+function loginIn(commands: Input['commands']): { bytes: Uint8Array; repliesBefore: number } | null {
+  for (let at = 0; at < commands.length; at++) {
+    const { bytes, name } = commands.at(at)!;
+    if (name === 'auth') return { bytes: bytes.slice(), repliesBefore: at };
+  }
+  return null;
 }

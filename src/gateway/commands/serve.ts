@@ -16,6 +16,7 @@ import { relay } from './relay.ts';
 import { answer } from './replying.ts';
 import { changeState, classify, logIn } from './stateful.ts';
 import { forgetSubscriptions, subscribe } from './subscribing.ts';
+import { namesMember, relayToMember } from './to-member.ts';
 
 /** After this many batches in a row, a client yields to other clients. Some batches never wait for a
  *  node. */
@@ -98,6 +99,7 @@ function handlerOf({ input, link, setup, subscriptions }: Connection): Handler {
   if (subscriptions !== null && setup.state.protocol === 2)
     return kind === 'relay' ? relay : HANDLERS.subscription;
   if (setup.state.transaction !== 'none') return AFTER_MULTI[kind] ?? queue;
+  if (subscriptions === null && namesMember(input.next)) return relayToMember;
   // DKVS's own clients need its error codes even for the login before their CLIENT CAPA.
   if (link === null && newest.kind === 'relay' && newest.name === 'client|capa') return relay;
   return HANDLERS[kind];

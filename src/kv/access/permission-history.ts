@@ -1,8 +1,10 @@
 import { ByteReader, ByteWriter } from '../../base/bytes/bytes.ts';
+import { DATABASES } from '../../base/limits.ts';
 import { type Revision, revision } from '../../base/log/ids.ts';
 import { Queue } from '../../base/queue.ts';
 import { Glob } from '../commands/glob.ts';
 import type { Work } from '../work.ts';
+import type { PermissionsInfo } from './categories.ts';
 import type { Permissions } from './permissions.ts';
 import type { Account } from './users.ts';
 
@@ -29,7 +31,7 @@ interface DatedChange extends ReadChange {
 
 /**
  * Compares the users before and after an entry, so rules that a transaction removes and adds again are no
- * change. A new user has no feed yet. A deleted one may have, and it goes on if the name is used again.
+ * change. A deleted user may have a feed, which continues if the name is used again.
  */
 export function readChanges(
   before: ReadonlyMap<string, Account>,
@@ -43,6 +45,36 @@ export function readChanges(
     else if (permissions !== old) changes.push({ user, ...difference(old, permissions, work) });
   }
   return changes.filter(({ patterns }) => patterns.length > 0);
+}
+
+/** The command that reads a feed, as permissions see it. */
+export const READING_FEEDS = {
+  name: 'changes',
+  flags: ['readonly', 'blocking', 'noscript'],
+  group: 'generic',
+} as const satisfies PermissionsInfo;
+
+/** The name in the records that concern only one database of a user. No user's name has a space. */
+const inDatabase = (user: string, database: number): string => `${user} ${database}`;
+
+/** The feeds that an entry has newly allowed, with a user, the command CHANGES or a database. They must
+ *  not show earlier changes. */
+export function newFeeds(
+  before: ReadonlyMap<string, Account>,
+  after: ReadonlyMap<string, Account>,
+): readonly ReadChange[] {
+  const subjects: string[] = [];
+  for (const [user, { permissions }] of after) {
+    const old = before.get(user)?.permissions;
+    if (permissions === old || !permissions.mayRun(READING_FEEDS)) continue;
+    if (old === undefined || !old.mayRun(READING_FEEDS)) subjects.push(user);
+    else {
+      for (let database = 1; database < DATABASES; database++)
+        if (permissions.maySelect(database) && !old.maySelect(database))
+          subjects.push(inDatabase(user, database));
+    }
+  }
+  return subjects.map((user) => ({ user, patterns: ['*'], kept: [] }));
 }
 
 function difference(one: Permissions, other: Permissions, work: Work): Omit<ReadChange, 'user'> {
@@ -111,12 +143,22 @@ export class PermissionHistory {
 
   /** The last revision since `from` that has changed which keys with this prefix the user may read, or
    *  that may have and is forgotten. Null if there is none. */
-  lastChange(user: string, prefix: string, from: number): Revision | null {
-    const own = this.byUser.get(user) ?? [];
+  lastChange(user: string, prefix: string, from: number, database = 0): Revision | null {
+    const last = Math.max(
+      this.lastOf(user, prefix, from),
+      database === 0 ? 0 : this.lastOf(inDatabase(user, database), prefix, from),
+      this.forgotten,
+    );
+    return last >= from && last > 0 ? revision(last) : null;
+  }
+
+  /** @returns 0 if no record since `from` affects the prefix */
+  private lastOf(subject: string, prefix: string, from: number): number {
+    const own = this.byUser.get(subject) ?? [];
     for (let at = own.length - 1; at >= 0 && own[at]!.revision >= from; at--) {
       if (affects(own[at]!, prefix)) return own[at]!.revision;
     }
-    return this.forgotten >= from ? this.forgotten : null;
+    return 0;
   }
 
   /** Encodes the records for a snapshot. Each text is preceded by its length: forgotten u64 · (revision

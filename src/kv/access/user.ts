@@ -46,8 +46,10 @@ export const USER_NAME_MAX = 255;
 /** The user of a connection that hasn't logged in. */
 export const DEFAULT_NAME = 'default';
 
-/** The user that a new cluster begins with, unless it is told another name. */
+/** The administrator that a cluster gets with a password, unless it is told another name. */
 export const ADMINISTRATOR = 'admin';
+/** Its rules, besides the password. */
+export const ADMINISTRATOR_RULES = ['on', 'allkeys', 'allchannels', 'allcommands'] as const;
 
 /** The user `default` of a new cluster, which needs no password and may do everything. */
 export const FIRST_DEFAULT: User = {

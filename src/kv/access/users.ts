@@ -88,6 +88,19 @@ export class Users {
     return this.byName.get(DEFAULT_NAME)!;
   }
 
+  /** Whether clients can be `default` without a password. */
+  get admitAnonymous(): boolean {
+    const { isOn, needsNoPassword } = this.default.permissions.user;
+    return isOn && needsNoPassword;
+  }
+
+  /** Whether anonymous clients are admitted without an administrator's choice: `default` has never been
+   *  changed, or is the only user who can manage users. */
+  get areUnprotected(): boolean {
+    if (!this.admitAnonymous) return false;
+    return this.default.version === 0 || !this.hasAdministrator([DEFAULT_NAME]);
+  }
+
   /** The users as they are now. Later changes don't affect the result. */
   get accounts(): ReadonlyMap<string, Account> {
     return this.byName;
@@ -122,7 +135,7 @@ export class Users {
   }
 
   /** Whether any user who isn't named in `besides` could log in and change users. */
-  private hasAdministrator(besides: readonly string[]): boolean {
+  hasAdministrator(besides: readonly string[]): boolean {
     for (const { name, permissions } of this.byName.values()) {
       if (mayChangeUsers(permissions) && !besides.includes(name)) return true;
     }

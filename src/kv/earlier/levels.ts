@@ -4,6 +4,13 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 
 /** For each feature level, the rules that were different below it. Released rows never change. */
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
+  16: {
+    feedsBeginWithPermission: false,
+    loginAdvice: new Map(NEWEST_RULES.loginAdvice).set(
+      'requirepass',
+      "to require a password, give the nodes a --peer-secret-file, and run this once for the whole cluster: dkvs acl setuser default on resetpass '>PASSWORD' allkeys allchannels allcommands",
+    ),
+  },
   15: { nestedLimits: false },
   14: { orderedReplyRoom: false },
   13: {

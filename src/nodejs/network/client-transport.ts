@@ -35,6 +35,7 @@ export function transportWith(
     random: Math.random,
     reports,
     login,
+    mayLackTls: tls?.isRequired !== true,
   };
 }
 

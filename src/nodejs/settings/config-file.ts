@@ -31,6 +31,9 @@ export function readConfig(file: string, names: readonly string[]): ReadonlyMap<
   if (parsed === null || typeof parsed !== 'object' || Array.isArray(parsed)) {
     throw usageError(`${file} must contain one JSON object`);
   }
+  const repeated = repeatedKey(text);
+  if (repeated !== null)
+    throw usageError(`${JSON.stringify(repeated)} is in ${file} twice`, 'remove one of them');
   const config = new Map<string, Texts>();
   for (const [name, value] of Object.entries(parsed)) {
     if (!names.includes(name)) {
@@ -52,10 +55,24 @@ function withoutLastCommas(json: string): string {
   return json.replaceAll(/"(?:\\.|[^"\\])*"|,(?=\s*[\]}])/g, (part) => (part === ',' ? ' ' : part));
 }
 
+/** The first key that occurs twice in valid JSON; null if none does. `JSON.parse` keeps only the last. */
+function repeatedKey(json: string): string | null {
+  const seen = new Set<string>();
+  for (const [, text, colon] of json.matchAll(/("(?:\\.|[^"\\])*")\s*(:?)/g)) {
+    if (colon === '') continue;
+    const key: string = JSON.parse(text!);
+    if (seen.has(key)) return key;
+    seen.add(key);
+  }
+  return null;
+}
+
 /** Converts a setting's value in the configuration file, or the items of an array, to the text that its
  *  flag takes. */
 function configTexts(file: string, name: string, value: unknown): Texts {
   const items = Array.isArray(value) ? value : [value];
+  if (items.some((item) => typeof item === 'string' && item.includes('\0')))
+    throw usageError(`"${name}" in ${file} contains a NUL character`);
   if (items.every((item) => ['string', 'number', 'boolean'].includes(typeof item))) {
     return items.map(String);
   }

@@ -29,6 +29,8 @@ export class Settings {
   private readonly specs: readonly OptionSpec[];
   /** The configuration file; null if there is none. */
   readonly source: ConfigSource | null;
+  /** The keys of the file and the variables that belong to other commands. */
+  readonly unused: readonly UnusedSetting[];
 
   /** @param specs the definitions of the settings, which only `offers`, `paths`, `flagsWithout` and
    *  `differencesTo` need */
@@ -36,7 +38,9 @@ export class Settings {
     values: ReadonlyMap<string, Value>,
     specs: readonly OptionSpec[] = [],
     source: ConfigSource | null = null,
+    unused: readonly UnusedSetting[] = [],
   ) {
+    this.unused = unused;
     this.values = values;
     this.specs = specs;
     this.source = source;
@@ -66,6 +70,11 @@ export class Settings {
   /** Whether the value comes from the command line. */
   isTyped(name: string): boolean {
     return this.values.get(name)?.source === `--${name}`;
+  }
+
+  /** Whether the value comes from a variable. */
+  isInEnvironment(name: string): boolean {
+    return this.values.get(name)?.source === environmentName(name);
   }
 
   /**
@@ -185,6 +194,11 @@ export interface Value {
   readonly source: string;
 }
 
+export interface UnusedSetting extends Value {
+  readonly name: string;
+  readonly isInFile: boolean;
+}
+
 /**
  * Collects the settings of a command from flags, environment, configuration file and defaults.
  * @param known the settings of all commands, which can share one file and environment.
@@ -219,6 +233,8 @@ export function resolveSettings(
     if (found === undefined) continue;
     const [texts, source] = found;
     const text = texts!.at(-1)!;
+    if (isPath(spec) && !repeats && inConfig !== undefined && inConfig.length > 1)
+      throw usageError(`"${name}" in ${file} must be one path, not a list`);
     if (isPath(spec) && !NONE_IF_EMPTY.has(name)) {
       checkPaths(
         repeats ? texts! : [text],
@@ -230,7 +246,18 @@ export function resolveSettings(
   }
   const own = specs.filter((spec) => !commonOptions.includes(spec));
   const readAgain = () => resolveSettings(specs, known, flags, env);
-  return new Settings(values, own, file ? { file, readAgain } : null);
+  const unused = [...new Set(names)]
+    .filter((name) => !specs.some((spec) => spec.name === name && spec.flagOnly !== true))
+    .flatMap((name) => {
+      const [inFile, variable] = [config.get(name)?.join(','), environmentName(name)];
+      const inEnvironment = env[variable];
+      if (flags.has(name)) return [];
+      if (inFile !== undefined)
+        return { name, isInFile: true, text: inFile, source: `"${name}" in ${file}` };
+      if (inEnvironment === undefined) return [];
+      return { name, isInFile: false, text: unquoted(inEnvironment), source: variable };
+    });
+  return new Settings(values, own, file ? { file, readAgain } : null, unused);
 }
 
 /** Checks that no path is empty, which Node.js would often take for the working directory.

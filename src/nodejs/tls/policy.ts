@@ -27,6 +27,10 @@ export class TlsPolicy {
     this.options = options;
   }
 
+  get isRequired(): boolean {
+    return this.options.mode === 'required';
+  }
+
   get sharesDialedReads(): boolean {
     return this.options.sharesDialedReads === true;
   }

@@ -62,6 +62,10 @@ export type ConnectionErrorCode =
   | 'login-refused'
   /** The node belongs to another cluster. */
   | 'other-cluster'
+  /** The gateway through which the node was dialed doesn't reach it. */
+  | 'beyond-gateway'
+  /** That gateway doesn't know GATEWAY MEMBER. */
+  | 'old-gateway'
   | TlsErrorCode;
 
 /** The replies after which a node closes the connection, and the error that each one means. */

@@ -60,10 +60,7 @@ export class StateChecks implements CheckStats {
   }
 
   private get appendsAtMs(): number {
-    const { raft, service } = this.driver;
-    const appends = raft.status.role === 'leader';
-    // After any command, the cluster wouldn't be new, and would never get its administrator.
-    return appends && !service.awaitsFirstUser ? this.dueMs : Number.POSITIVE_INFINITY;
+    return this.driver.raft.status.role === 'leader' ? this.dueMs : Number.POSITIVE_INFINITY;
   }
 
   /** Does this turn's share of the memory check, and appends a state check if one is due. */

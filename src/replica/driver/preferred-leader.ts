@@ -4,6 +4,7 @@ import type { AppendEntriesResponse } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { silenceMaxMs } from '../node-view.ts';
 import type { ReplicaContext } from '../replica-context.ts';
+import type { Service } from '../service.ts';
 
 /** How long a member must be healthy and caught up before it gets the leadership. */
 const WAIT_MS = 5000;
@@ -30,6 +31,7 @@ interface Applicant {
 export class PreferredLeader {
   private readonly context: ReplicaContext;
   private readonly raft: Raft;
+  private readonly service: Pick<Service, 'needsToLead'>;
   private readonly applicants = new Map<NodeId, Applicant>();
   private readonly failures = new Map<NodeId, { readonly count: number; readonly atMs: number }>();
   private leader: NodeId = NOBODY;
@@ -37,16 +39,22 @@ export class PreferredLeader {
   /** The target of this node's last transfer, which counts as failed until that member leads. */
   private target: NodeId = NOBODY;
 
-  constructor(context: ReplicaContext, raft: Raft) {
+  constructor(context: ReplicaContext, raft: Raft, service: Pick<Service, 'needsToLead'>) {
     this.context = context;
     this.raft = raft;
+    this.service = service;
   }
 
-  /** Whether this node has the flag, and nothing in its own condition speaks against leading. */
+  /** Whether this node has the flag, or acts as if it had. */
+  private get wantsToLead(): boolean {
+    return this.context.options.prefersLeader === true || this.service.needsToLead;
+  }
+
+  /** Whether this node wants to lead, and nothing in its own condition speaks against that. */
   get asksToLead(): boolean {
-    const { options, headroom, view } = this.context;
+    const { headroom, view } = this.context;
     return (
-      options.prefersLeader === true &&
+      this.wantsToLead &&
       view.phase === 'running' &&
       view.isCurrent &&
       view.storageSpace === 'ok' &&
@@ -65,7 +73,7 @@ export class PreferredLeader {
 
   /** Called with each acknowledgement, after the core has handled it. */
   heard({ from, incarnation }: AppendEntriesResponse, report: MemberReport, nowMs: number): void {
-    const isWanted = report.asksToLead && this.context.options.prefersLeader !== true;
+    const isWanted = report.asksToLead && !this.wantsToLead;
     if (!isWanted || !this.isCaughtUp(from) || this.hearsAnyOf(report.unreachedVoters, nowMs)) {
       this.applicants.delete(from);
       return;

@@ -126,7 +126,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.snapshots = new SnapshotSchedule(context, this);
     this.logTime = new LogTime(context, this.raft, this.append.bind(this));
     this.expiryTicks = new ExpiryTicks(machine, this, this.logTime);
-    this.preferred = new PreferredLeader(context, this.raft);
+    this.preferred = new PreferredLeader(context, this.raft, service);
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
     this.growth = new GrowthLimit(this.raft, context.headroom, machine);

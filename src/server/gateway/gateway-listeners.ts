@@ -1,5 +1,6 @@
 import type { AddressInfo } from 'node:net';
 import { settlable } from '../../base/settlable.ts';
+import { isLoopback } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import type { InheritedSocket } from '../../nodejs/network/inherited-sockets.ts';
 import { SharedLookup } from '../../nodejs/network/lookup.ts';
@@ -9,7 +10,6 @@ import type { TlsPolicy } from '../../nodejs/tls/policy.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import { type Accept, type Address, formatAddress, type Listener } from '../../platform/network.ts';
 import { acceptLogger } from '../open-files.ts';
-import { isLoopback } from '../settings/member-addresses.ts';
 
 // A gateway serves every socket that systemd passes to it, and opens its own at --listen unless
 // one of them is there. The default of --listen counts only without such sockets.

@@ -1,4 +1,4 @@
-import { type Address, formatAddress, parseAddress } from '../../client/address.ts';
+import { type Address, formatAddress, isLoopback, parseAddress } from '../../client/address.ts';
 import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { usageError } from '../../nodejs/exit.ts';
 import type { InheritedSocket } from '../../nodejs/network/inherited-sockets.ts';
@@ -8,7 +8,7 @@ import type { Settings } from '../../nodejs/settings/settings.ts';
 import { type TlsFiles, tlsFilesOf, tlsOptions } from '../../nodejs/settings/tls-options.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import type { ServerTlsFiles } from '../server-tls.ts';
-import { isLoopback } from '../settings/member-addresses.ts';
+import { refuseMisplaced } from '../settings/misplaced.ts';
 import { clientsMaxOf, logLevelOption, maxClientsOption } from '../settings/serve-settings.ts';
 import type { Endpoint } from './gateway-listeners.ts';
 import type { GatewaySettings } from './open-gateway.ts';
@@ -41,7 +41,9 @@ export function gatewaySettings(
   log: Log,
   sockets: readonly InheritedSocket[] = [],
 ): GatewaySettings {
+  refuseMisplaced(settings, 'gateway');
   const target = connectTarget(settings);
+  checkUrl(settings, target, log);
   const gateway = {
     nodes: nodesOf(target),
     tls: nodeTlsOf(settings, target),
@@ -58,8 +60,6 @@ export function gatewaySettings(
       refuseOpenPort(endpoint, gateway);
   };
   check(gateway.listen);
-  const { database, loneWord, security } = target;
-  if (database || loneWord || security.user || security.password) log(IGNORED_LOGIN);
   if (sockets.length === 0) return gateway;
   return {
     ...gateway,
@@ -67,12 +67,21 @@ export function gatewaySettings(
   };
 }
 
-/** A URL with a login isn't refused, because other commands may share its variable. */
+/** A gateway neither logs in nor selects a database. Its programs do. @throws CliError */
+function checkUrl(settings: Settings, target: ClusterTarget, log: Log): void {
+  const { database, loneWord, security } = target;
+  const hint = 'put it in the URL of your program, as in redis://app:PASSWORD@127.0.0.1:6379/2';
+  if (database) throw usageError('a gateway takes no database in --connect', hint);
+  if (!loneWord && !security.user && !security.password) return;
+  // Other commands may share the variable, and need the login.
+  if (settings.isInEnvironment('connect')) log(IGNORED_LOGIN);
+  else throw usageError('a gateway takes no login in --connect', hint);
+}
+
 const IGNORED_LOGIN: LogLine = {
   level: 'warn',
   event: 'ignored-login',
-  message:
-    'The gateway ignores the login and the database in --connect. Put them in the URL of your program',
+  message: 'The gateway ignores the login in DKVS_CONNECT. Put it in the URL of your program',
   fields: {},
 };
 
@@ -90,6 +99,11 @@ function nodesOf({ nodes }: ClusterTarget): readonly Address[] {
 function listenOf(settings: Settings): GatewaySettings['listen'] {
   const text = settings.text('listen');
   if (/^[^:]*\//.test(text)) return { path: text, mode: socketModeOf(settings) };
+  if (!settings.isDefault('socket-mode'))
+    throw usageError(
+      '--socket-mode needs a Unix socket in --listen',
+      'with a socket unit, use SocketMode',
+    );
   const address = parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
   if (address !== null) return address;
   throw usageError(

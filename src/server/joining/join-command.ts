@@ -1,6 +1,7 @@
+import { isLoopback } from '../../client/address.ts';
 import { shellWord } from '../../nodejs/quoting.ts';
 import { Settings } from '../../nodejs/settings/settings.ts';
-import { formatEndpoint, isLoopback, type MemberAddress } from '../settings/member-addresses.ts';
+import { formatEndpoint, type MemberAddress } from '../settings/member-addresses.ts';
 
 /** A node that is to become a member of a running cluster. */
 export interface NewNode {

@@ -124,8 +124,3 @@ export function numberedMembers(members: readonly MemberAddress[]): readonly Mem
       peerPort,
     }));
 }
-
-/** True for addresses that only this machine can reach. */
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
-}

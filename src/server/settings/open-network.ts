@@ -1,30 +1,17 @@
 import { listed } from '../../base/texts.ts';
 import { type Address, formatAddress } from '../../client/address.ts';
-import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { shellWord } from '../../nodejs/quoting.ts';
 import type { Settings } from '../../nodejs/settings/settings.ts';
 import { tlsFilesOf } from '../../nodejs/settings/tls-options.ts';
 import { certificateFiles, secretFiles } from '../../nodejs/tls/local-certificates.ts';
-import type { LogLine } from '../../platform/log.ts';
+import type { Failure } from '../../replica/failure.ts';
 import { joinCommand } from '../joining/join-command.ts';
-import { type Endpoint, type MemberAddress, othersThan } from './member-addresses.ts';
+import { type MemberAddress, othersThan } from './member-addresses.ts';
 
 // The security that a node must have if other machines can reach it.
 
-/**
- * Without a secret, a node accepts terms, entries and votes from anyone who can connect. So beyond
- * loopback, it needs a secret or --insecure.
- */
-export function refuseOpenNetwork(endpoint: Endpoint, hasSecret: boolean): void {
-  if (hasSecret) return;
-  throw usageError(
-    `${formatAddress(endpoint)} is not loopback, so the nodes need a secret to authenticate each other`,
-    'give every node the same --peer-secret-file; or, if anyone on that network may read and change ' +
-      'everything, say --insecure',
-  );
-}
-
-export interface NewCluster {
+export interface ExposedNode {
   /** The address at which other machines can reach the node. */
   readonly endpoint: Address;
   readonly self: MemberAddress;
@@ -32,11 +19,11 @@ export interface NewCluster {
   readonly members: readonly MemberAddress[];
   readonly has: { readonly secret: boolean; readonly password: boolean };
   readonly settings: Settings;
-  /** The cluster was restored from a backup, so it has its users already. */
-  readonly isRestored: boolean;
+  /** Whether the node begins a new cluster. Any other cluster may have its users already. */
+  readonly isNew: boolean;
 }
 
-/** The error for a new cluster that lacks some protection. Its hint has the commands that start `dkvs
+/** The error for a node that lacks some protection. Its hint has the commands that start `dkvs
  *  serve` securely. */
 export class OpenClusterError extends CliError {
   /** The steps that create the missing files and bring them to every machine. */
@@ -58,12 +45,15 @@ export class OpenClusterError extends CliError {
 /** Where the printed commands keep the secrets of a new cluster. */
 const DIRECTORY = 'dkvs-secrets';
 
+const UNLESS_INSECURE = 'If anyone on that network may read and change everything, say --insecure.';
+
 /**
- * Refuses to start a new cluster that other machines can reach, unless it has TLS and an administrator.
+ * Refuses to start a node that other machines can reach, unless it has a peer secret, TLS and, in a new
+ * cluster, an administrator.
  * @throws CliError with the commands that set them up
  */
-export function refuseOpenCluster(cluster: NewCluster): void {
-  const { endpoint, members, has, isRestored, settings } = cluster;
+export function refuseOpenCluster(cluster: ExposedNode): void {
+  const { endpoint, members, has, isNew, settings } = cluster;
   const { authority, node } = certificateFiles(DIRECTORY);
   const secrets = secretFiles(DIRECTORY);
   const tls = tlsFilesOf(settings);
@@ -76,7 +66,7 @@ export function refuseOpenCluster(cluster: NewCluster): void {
       files: { 'tls-ca': authority.cert, 'tls-cert': node.cert, 'tls-key': node.key },
     },
     {
-      has: has.password || isRestored,
+      has: has.password || !isNew,
       what: 'a password for its user admin',
       files: { 'admin-password-file': secrets.adminPassword },
     },
@@ -87,19 +77,19 @@ export function refuseOpenCluster(cluster: NewCluster): void {
   const kept = settings.flagsWithout(['supervised', ...replaced]);
   const command = (...words: readonly string[]) => `  dkvs ${words.map(shellWord).join(' ')}`;
   const steps = [
-    'Create them on one machine:',
+    `${isNew ? 'Create' : 'Use the files of the other members. If they have none, create'} them on one machine:`,
     command('certificates', DIRECTORY, '--hosts', hosts),
     `Copy the directory ${DIRECTORY} to every machine, but without ca-key.pem. Then start each node like this:`,
   ];
   const files: Record<string, string> = Object.assign({}, ...missing.map((need) => need.files));
   const flags = Object.entries(files).flatMap(([name, file]) => [`--${name}`, file]);
   throw new OpenClusterError(
-    `${formatAddress(endpoint)} is not loopback, so a ${isRestored ? 'restored' : 'new'} cluster needs ${listed(missing.map(({ what }) => what))}`,
+    `${formatAddress(endpoint)} is not loopback, so ${isNew ? 'a new cluster' : 'the node'} needs ${listed(missing.map(({ what }) => what))}`,
     [
       ...steps,
       command('serve', ...kept, ...flags),
-      ...(isRestored ? [] : waysBack(cluster)),
-      'If anyone on that network may read and change everything, say --insecure.',
+      ...(isNew ? waysBack(cluster) : []),
+      UNLESS_INSECURE,
     ].join('\n  '),
     { steps, files },
   );
@@ -109,7 +99,7 @@ export function refuseOpenCluster(cluster: NewCluster): void {
  * Advice for a member that has lost its data directory, and so only looks like the node of a new
  * cluster.
  */
-function waysBack({ dataDirectory, members, self, settings }: NewCluster): readonly string[] {
+function waysBack({ dataDirectory, members, self, settings }: ExposedNode): readonly string[] {
   const join = othersThan(self.name, members);
   if (join.length === 0) return [];
   const node = { self, join, replaces: self.name, dataDirectory, others: settings };
@@ -119,12 +109,11 @@ function waysBack({ dataDirectory, members, self, settings }: NewCluster): reado
   ];
 }
 
-export const WITHOUT_TLS: LogLine = {
-  level: 'warn',
-  event: 'without-tls',
-  message:
-    'Anyone who can read the traffic of this node can read the data and the passwords of its users, because ' +
-    'it does not use TLS. "dkvs certificates" creates certificates. Then restart one node at a time with ' +
-    '--tls=optional, --tls-ca, --tls-cert and --tls-key',
-  fields: {},
-};
+/** The failure of a node that other machines can reach, once it knows that its cluster has no users. */
+export const exposedWithoutUsers = (endpoint: Address): Failure => ({
+  code: 'open',
+  message: `${formatAddress(endpoint)} is not loopback, but the cluster lets clients in without a login`,
+  remedy:
+    'Start every node with the same --admin-password-file. The cluster then gets its administrator, and ' +
+    `all clients have to log in. ${UNLESS_INSECURE}`,
+});

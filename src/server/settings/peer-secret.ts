@@ -113,14 +113,8 @@ function oddityOf(text: string): string | null {
   return null;
 }
 
-/**
- * Flags that clear other secrets for a local cluster, because the environment may have those of
- * another one.
- */
-export const NO_OTHER_SECRETS: readonly string[] = [
-  '--old-peer-secret-file=',
-  '--admin-password-file=',
-];
+/** Clears the old secret for a local cluster, because the environment may have that of another one. */
+export const NO_OLD_SECRET = '--old-peer-secret-file=';
 
 /**
  * Returns the secret file of a local cluster. Creates it on the first start, readable only by its

@@ -1,6 +1,5 @@
-import { existsSync } from 'node:fs';
 import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
-import { type Address, parseAddress } from '../../client/address.ts';
+import { type Address, isLoopback, parseAddress } from '../../client/address.ts';
 import { usageError } from '../../nodejs/exit.ts';
 import type { Environment } from '../../nodejs/settings/environment.ts';
 import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
@@ -12,7 +11,6 @@ import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import type { FollowerMode } from '../../service/options.ts';
 import { isMasterName } from '../../service/sentinel/announcements.ts';
 import { DEFAULT_MASTER_NAME } from '../../service/sentinel/sentinel.ts';
-import { RESTORED_MARK } from '../../storage/state/restored-mark.ts';
 import { isUnused } from '../directory/new-directory.ts';
 import type { JoinSettings } from '../joining/join-cluster.ts';
 import { LOG_LEVELS } from '../log-output.ts';
@@ -28,7 +26,6 @@ import { announcedOf, announceOptions } from './announce.ts';
 import { flushableDatabasesOf, flushOptions } from './flush-settings.ts';
 import {
   type Endpoint,
-  isLoopback,
   type MemberAddress,
   othersThan,
   parseEndpoint,
@@ -36,7 +33,8 @@ import {
   parseMembers,
 } from './member-addresses.ts';
 import { memoryLimitOf, memoryLimitOption } from './memory-limit.ts';
-import { refuseOpenCluster, refuseOpenNetwork } from './open-network.ts';
+import { misplacedPassword, refuseMisplaced } from './misplaced.ts';
+import { exposedWithoutUsers, refuseOpenCluster } from './open-network.ts';
 import { peerSecretOptions, peerSecretsOf } from './peer-secret.ts';
 import { keyBytesMaxOf, sizeOptions, valueBytesMaxOf } from './sizes.ts';
 
@@ -157,6 +155,8 @@ export const followerModeOf = (settings: Settings): FollowerMode =>
 export function sentinelMastersOf(settings: Settings): readonly string[] {
   const text = settings.text(sentinelMastersOption.name);
   const names = [...new Set(listItems(text))];
+  if (text !== DEFAULT_MASTER_NAME && followerModeOf(settings) !== 'sentinel')
+    throw usageError('--sentinel-masters needs --follower sentinel');
   if (names.length > 0 && names.every(isMasterName)) return names;
   throw usageError(
     `--sentinel-masters must be a list of names, not ${JSON.stringify(text)}`,
@@ -211,6 +211,9 @@ function nodeSettings(
   log: Log,
   env: Environment,
 ): ServeSettings {
+  // `dkvs cluster` has checked the file and the environment that its nodes inherit.
+  const isSupervised = settings.flag('supervised');
+  if (!isSupervised) refuseMisplaced(settings, 'node');
   const members = join === null ? parseMembers(settings.text('cluster')) : [];
   const self = join?.self ?? memberNamed(settings.text('name'), members);
   const endpoint = settings.has('listen') ? parseEndpoint(settings.text('listen')) : self;
@@ -219,18 +222,17 @@ function nodeSettings(
   const dataDirectory = settings.text('data');
   if (dataDirectory === '') throw usageError('--data must name a directory');
   const http = httpAddressOf(settings);
-  const isOpenToPeers = !isLoopback(endpoint.host);
-  const isOpen = isOpenToPeers || (http !== null && !isLoopback(http.host));
-  const isExposed = isOpen && !settings.flag('insecure');
-  if (isExposed) {
+  const exposedAt = settings.flag('insecure')
+    ? undefined
+    : [endpoint, http ?? endpoint].find(({ host }) => !isLoopback(host));
+  const isNew = join === null && isUnused(dataDirectory);
+  if (exposedAt !== undefined) {
     const has = { secret: secrets.peerSecret !== null, password: administrator !== null };
-    const cluster = { endpoint: isOpenToPeers ? endpoint : http!, self, dataDirectory, members };
-    if (join === null && isUnused(dataDirectory)) {
-      refuseOpenCluster({ ...cluster, has, settings, isRestored: false });
-    } else if (existsSync(`${dataDirectory}/${RESTORED_MARK}`)) {
-      refuseOpenCluster({ ...cluster, has, settings, isRestored: true });
-    } else if (isOpenToPeers) refuseOpenNetwork(endpoint, has.secret);
+    refuseOpenCluster({ endpoint: exposedAt, self, dataDirectory, members, has, settings, isNew });
   }
+  const mistake =
+    administrator !== null || isSupervised ? null : misplacedPassword(settings, env, isNew);
+  const failureWithoutUsers = mistake ?? (exposedAt && exposedWithoutUsers(exposedAt));
   const heartbeatMs = settings.duration('heartbeat', 1);
   const electionTimeoutMs = settings.duration('election-timeout', 2);
   // The election timeout must be at least three heartbeats. raft/timing.ts asserts the same relation.
@@ -256,7 +258,7 @@ function nodeSettings(
       adminPassword: adminPasswordFileOf(settings, env),
     },
     administrator,
-    isExposed,
+    failureWithoutUsers,
     tls: serverTlsOf(settings),
     log,
     limits: {
@@ -272,7 +274,7 @@ function nodeSettings(
     sentinelMasters: sentinelMastersOf(settings),
     sentinelPort: sentinelPortOf(settings, [endpoint]),
     reads: readLevelOf(settings),
-    isSupervised: settings.flag('supervised'),
+    isSupervised,
   };
 }
 

@@ -1,132 +1,125 @@
 import { bytesOf } from '../../base/bytes/bytes.ts';
 import { sha256 } from '../../base/bytes/sha256.ts';
-import { isKnown } from '../../base/log/cluster-id.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
-import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
-import { TermRuns } from '../../base/log/term-runs.ts';
+import { OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
+import { ADMINISTRATOR, ADMINISTRATOR_RULES, DEFAULT_NAME } from '../../kv/access/user.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import { encodeOperation } from '../../kv/commands/transaction.ts';
-import type { StateView } from '../../kv/state-view.ts';
-import { decodeConfiguration } from '../../raft/configuration.ts';
-import type { Raft } from '../../raft/raft.ts';
-import type { Turns } from '../../replica/turns.ts';
-import type { Storage } from '../../storage/storage.ts';
+import type { ReplicaContext } from '../../replica/replica-context.ts';
 import type { NodeOptions } from '../options.ts';
 
-/** The part of the leader's interface that is needed to append the entry that creates the
- *  administrator. */
-interface Leader {
-  readonly raft: Raft;
-  propose(record: Uint8Array): unknown;
-}
+/** After an entry that hasn't closed the cluster, the next one waits for this time. */
+const RETRY_MS = 1000;
 
 /**
- * Creates the administrator of a new cluster and turns the user `default` off, in one log entry.
+ * Keeps anonymous clients out of an *unprotected* cluster (`Users.areUnprotected`), whether it is new,
+ * restarted or restored. While the node's state is unprotected, every client of the user `default` counts
+ * as not logged in.
  *
- * A cluster is new while its log has no command. Until then, a node that was given an
- * administrator's password treats every client as not logged in, so no anonymous command can come
- * before this entry. A leader decides only after it has applied all entries of earlier terms, so
- * its successor never creates the user again.
+ * A node with an administrator's password then closes the cluster, with one entry that creates the
+ * administrator and turns `default` off. As a follower, it asks for the leadership to do that. No other
+ * user changes, so an existing administrator keeps its password. A node that needs users, but has no
+ * password, stops.
  */
 export class FirstAdministrator {
+  readonly name: string;
+  private readonly context: ReplicaContext;
   private readonly options: NodeOptions;
-  private readonly machine: StateView;
-  private readonly turns: Turns;
-  /** The SHA-256 of the password; null: this node creates no user. */
+  /** The SHA-256 of the password; null if this node has none. */
   private readonly secret: Uint8Array | null;
-  /** Whether this node has no administrator to create, because the cluster isn't new or the node was
-   *  given no password. */
+  /** Whether the node needs no users, or has found the cluster protected. Later changes of the users
+   *  are then an administrator's choice. */
   private isOver: boolean;
-  /** The first command that was in the log at the start, and that this node hasn't applied since. Its
-   *  index is 0 if there is none. */
-  private readonly recovered: { readonly index: Index; readonly term: Term };
-  private raft: Raft | null = null;
+  private hasLoaded = false;
+  /** Whether the last turn has found the state unprotected, although the node had loaded it. */
+  private wasOpen = false;
   /** The password's hash; null before hashing has started, and empty while it runs. */
   private hash: string | null = null;
+  private retryAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: NodeOptions, storage: Storage, machine: StateView, turns: Turns) {
-    const { recovered, state } = storage;
+  constructor(context: ReplicaContext, options: NodeOptions) {
     const password = options.adminPassword ?? null;
+    this.name = options.adminUser ?? ADMINISTRATOR;
+    this.context = context;
     this.options = options;
-    this.machine = machine;
-    this.turns = turns;
     this.secret = password === null ? null : sha256(password);
-    // Only a founding member creates the administrator. Nodes that join a running cluster, or come from a
-    // backup, are recognized by knowing the cluster's id from the beginning.
-    const first = decodeConfiguration(state.membersImage);
-    const isFirstMember = first !== null && !isKnown(first.clusterId);
-    this.isOver = password === null || !isFirstMember || recovered.snapshot !== null;
-    const index = this.isOver ? INDEX_ZERO : recovered.firstCommand;
-    const terms = new TermRuns(recovered.termRuns, recovered.base);
-    this.recovered = { index, term: index === 0 ? TERM_ZERO : terms.termAt(index) };
+    this.isOver = password === null && options.failureWithoutUsers === undefined;
   }
 
-  private get name(): string {
-    return this.options.adminUser ?? 'admin';
-  }
-
-  /** Whether clients have to wait for the first user. */
+  /** Whether anonymous clients are refused because the cluster isn't closed yet. */
   get isAwaited(): boolean {
-    return !this.isOver && !this.hasRecoveredCommand;
+    return !this.isOver && this.context.machine.users.areUnprotected;
   }
 
-  /**
-   * Whether the command that was found in the log at the start is still there. Another leader may
-   * have replaced its entry.
-   */
-  private get hasRecoveredCommand(): boolean {
-    const { raft, recovered } = this;
-    if (recovered.index === 0) return false;
-    if (raft === null) return true;
-    return (
-      recovered.index <= raft.status.log.lastIndex &&
-      raft.status.log.termAt(recovered.index) === recovered.term
-    );
+  /** Whether a login has to wait, because closing the cluster will create or turn off its user. */
+  concerns(user: string): boolean {
+    const { users } = this.context.machine;
+    return this.isAwaited && (user === DEFAULT_NAME || users.find(user) === undefined);
   }
 
-  /** Called when this node has applied a command or restored a snapshot, so the cluster isn't new. */
-  hasCommands(): void {
-    if (this.isOver) return;
-    const wasAwaited = this.isAwaited;
-    this.isOver = true;
-    if (!wasAwaited || this.machine.users.find(this.name) === undefined) return;
-    const message = `The cluster has its first user, ${this.name}. All clients have to log in`;
-    this.options.log({ level: 'info', event: 'first-administrator', message, fields: {} });
+  /** Whether turning `default` off would leave no administrator, because a lesser user has the name. */
+  get isNameTaken(): boolean {
+    const { users } = this.context.machine;
+    return users.find(this.name) !== undefined && !users.hasAdministrator([DEFAULT_NAME]);
   }
 
-  /** Creates the administrator once this node leads a new cluster. Called in every turn. */
-  run(leader: Leader): void {
-    const { raft } = leader;
-    this.raft = raft;
-    if (this.secret === null || !this.isAwaited) return;
-    const { lastIndex } = raft.status.log;
-    const isReady =
-      raft.status.role === 'leader' &&
-      raft.status.log.clusterLevel >= LEVEL_WITH.users &&
-      this.machine.lastApplied === lastIndex &&
-      raft.status.log.termAt(lastIndex) === raft.status.currentTerm;
-    if (!isReady) return;
-    if (this.hash === null) this.makeHash(this.secret);
-    else if (this.hash !== '') leader.propose(firstUsers(this.name, this.hash));
+  /** Whether this node would close the cluster if it led. */
+  get canClose(): boolean {
+    return this.secret !== null && this.isAwaited && !this.isNameTaken;
+  }
+
+  /** Called in every turn. */
+  run(nowMs: number): void {
+    const { view } = this.context;
+    if (this.isOver || view.isLoading) return;
+    const { failureWithoutUsers, onUsersChecked } = this.options;
+    // A node that hasn't heard a leader yet goes by its own log, so that it refuses before it is ready.
+    const hasWholeLog = view.lastApplied > 0 && view.lastApplied === view.lastIndex;
+    const isKnown = view.isCurrent || (!this.hasLoaded && view.leader === null && hasWholeLog);
+    const { isAwaited } = this;
+    if (isAwaited && isKnown && this.secret === null) {
+      this.context.fail(failureWithoutUsers!);
+      return;
+    }
+    if (!this.hasLoaded) onUsersChecked?.();
+    this.hasLoaded = true;
+    if (!isAwaited && this.wasOpen) this.logClosed();
+    this.wasOpen = isAwaited;
+    this.isOver = !isAwaited && view.isCurrent;
+    if (this.canClose && view.role === 'leader' && view.isSettled) this.close(nowMs);
+  }
+
+  private close(nowMs: number): void {
+    const { machine, view } = this.context;
+    if (machine.featureLevel < OLDEST_LIVE_LEVEL || nowMs < this.retryAtMs) return;
+    if (this.hash === null) this.makeHash(this.secret!);
+    if (!this.hash) return;
+    const { users } = machine;
+    const operations = [
+      ...(users.find(this.name) === undefined
+        ? [setUser(this.name, `#${this.hash}`, ...ADMINISTRATOR_RULES)]
+        : []),
+      setUser(DEFAULT_NAME, 'off'),
+    ];
+    // The entry names the version of `default`, so a repeated one does nothing.
+    const sender = users.default.version === 0 ? null : users.default;
+    const transaction = { kind: 'transaction', guards: [], operations } as const;
+    view.log!.propose(encodeCommand(transaction, undefined, machine.featureLevel, null, sender));
+    this.retryAtMs = nowMs + RETRY_MS;
   }
 
   private makeHash(secret: Uint8Array): void {
     this.hash = '';
     this.options.passwords.hash(secret, null, (hash) => {
       this.hash = hash === '' ? null : hash;
-      this.turns.soon();
+      this.context.turns.soon();
     });
+  }
+
+  private logClosed(): void {
+    const message = 'The cluster has an administrator. All clients have to log in';
+    this.options.log({ level: 'info', event: 'first-administrator', message, fields: {} });
   }
 }
 
-/** The log record that creates the administrator and turns `default` off. */
-function firstUsers(administrator: string, hash: string): Uint8Array {
-  const user = (name: string, ...rules: readonly string[]) =>
-    encodeOperation({ kind: 'acl|setuser', name: bytesOf(name), rules: rules.map(bytesOf) });
-  const operations = [
-    user(administrator, 'on', `#${hash}`, 'allkeys', 'allchannels', 'allcommands'),
-    user('default', 'off'),
-  ];
-  const transaction = { kind: 'transaction', guards: [], operations } as const;
-  return encodeCommand(transaction, undefined, LEVEL_WITH.transactions);
-}
+const setUser = (name: string, ...rules: readonly string[]): Uint8Array =>
+  encodeOperation({ kind: 'acl|setuser', name: bytesOf(name), rules: rules.map(bytesOf) });

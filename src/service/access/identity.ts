@@ -63,7 +63,7 @@ export class Identity {
 
   /** The user's current account; null if the client has to log in. */
   get account(): Account | null {
-    if (this.firstAdministrator.isAwaited) return null;
+    if (this.firstAdministrator.isAwaited && this.name === DEFAULT_NAME) return null;
     const { users } = this.machine;
     if (users.changes !== this.seen) {
       this.seen = users.changes;
@@ -74,10 +74,7 @@ export class Identity {
 
   private find(): Account | null {
     const { users } = this.machine;
-    if (this.login === null) {
-      const { isOn, needsNoPassword } = users.default.permissions.user;
-      return isOn && needsNoPassword ? users.default : null;
-    }
+    if (this.login === null) return users.admitAnonymous ? users.default : null;
     const account = users.find(this.login.name);
     if (account === undefined || account.lastOff > this.login.lastOff) return null;
     const isSame = account.created === this.login.created;

@@ -24,7 +24,7 @@ const USERS_MS = 1000;
 const tooEarly = tryAgain(NO_FIRST_USER);
 const usersUnknown = tryAgain('this node is behind, and may not know the user yet');
 const KNOWN_MAX = 10_000;
-/** How long a login waits for the first user of a new cluster. That takes a second on a busy machine. */
+/** How long a login waits for the cluster's first administrator. That takes a second on a busy machine. */
 const FIRST_USER_WAIT_MS = 4000;
 
 /** A client that waits for the result of AUTH or HELLO. */
@@ -114,7 +114,7 @@ export class Logins {
       if (isOldPassword(user, stored)) this.log(oldPassword(name, host));
       return onLogin(user, stored);
     };
-    if (account?.permissions.user.isOn === true) {
+    if (account?.permissions.user.isOn === true && !this.firstAdministrator.concerns(name)) {
       const { needsNoPassword } = account.permissions.user;
       if (needsNoPassword || this.knownHash(account, secret) !== null) return onRight(account);
     }
@@ -145,15 +145,16 @@ export class Logins {
     );
   }
 
-  private wakeAtMs({ arrivedMs, host, refusedMs, result }: Login): number {
-    if (this.isEarly) return arrivedMs + FIRST_USER_WAIT_MS;
+  private wakeAtMs(login: Login): number {
+    const { arrivedMs, host, refusedMs, result } = login;
+    if (this.isEarly(login)) return arrivedMs + FIRST_USER_WAIT_MS;
     return result === null ? refusedMs + USERS_MS : this.readyAtMs(host);
   }
 
   /** The reply to a login; null while the client has to wait. */
   private answer(login: Login, nowMs: number, onRight: (account: Account) => Reply): Reply | null {
     login.nowMs = nowMs;
-    if (this.isEarly) {
+    if (this.isEarly(login)) {
       if (nowMs < login.arrivedMs + FIRST_USER_WAIT_MS) return null;
       this.cancel(login);
       return tooEarly;
@@ -192,18 +193,21 @@ export class Logins {
     return this.machine.users.find(name) ?? null;
   }
 
-  /** The cluster is new, and its first user doesn't exist yet. */
-  private get isEarly(): boolean {
-    return this.firstAdministrator.isAwaited;
+  /** Whether the login waits until the cluster has its administrator. */
+  private isEarly({ name }: Login): boolean {
+    return this.firstAdministrator.concerns(name);
   }
 
   /** Starts to check the next password, if its host has waited long enough. */
   private run(nowMs: number): void {
-    if (this.isBusy || this.isEarly) return;
+    if (this.isBusy) return;
     for (const [address, host] of this.hosts) {
       if (host.readyAtMs > nowMs) continue;
+      const login =
+        host.logins.find((one) => one.isRepeated && !this.isEarly(one)) ??
+        host.logins.find((one) => !this.isEarly(one));
+      if (login === undefined && host.logins.length > 0) continue;
       this.hosts.delete(address);
-      const login = host.logins.find(({ isRepeated }) => isRepeated) ?? host.logins[0];
       if (login === undefined) continue;
       this.hosts.set(address, host); // as the last one
       // The cache is checked again, because a login from a different host may have added this password.

@@ -1,20 +1,27 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ServiceContext } from '../service-context.ts';
 
 /** The pause between two checks. A node that has just started or joined may not know the users yet. */
 const PAUSE_MS = 5000;
 
-const message =
-  'Anyone who reaches the client port can read and change everything, because clients need no login. ' +
-  '--admin-password-file changes that only in a new cluster. Here, create an administrator with ' +
-  '"ACL SETUSER admin on >PASSWORD allkeys allchannels allcommands", check that it can log in, and then ' +
+const OPENED =
+  'Clients need no login, because an administrator has left the user default on. To close the cluster, ' +
   'send "ACL SETUSER default off"';
 
-/** Warns once after the start if `default` can do everything, though the operator expects users. */
+const nameTaken = (name: string): string =>
+  `This node refuses anonymous clients, but can't close the cluster: the user ${name} exists, and isn't ` +
+  'an administrator. Restart the node with a new name in --admin-user';
+
+const NOT_LEADING =
+  'This node refuses anonymous clients, but the cluster is open until a node with --admin-password-file ' +
+  'leads. Restart the other nodes with that setting';
+
+/** Warns if the cluster serves anonymous clients, though the operator expects users. */
 export class OpenClusterNotice {
   private readonly context: ServiceContext;
   private timer: Timer | null = null;
+  /** Whether an earlier check has found the node's state current. */
+  private hasWaited = false;
 
   constructor(context: ServiceContext) {
     this.context = context;
@@ -22,7 +29,8 @@ export class OpenClusterNotice {
 
   /** Starts the checks. Called once this node is a member of the cluster. */
   start(): void {
-    if (this.context.options.expectsUsers === true) this.checkLater();
+    const { adminPassword = null, failureWithoutUsers } = this.context.options;
+    if (adminPassword !== null || failureWithoutUsers !== undefined) this.checkLater();
   }
 
   close(): void {
@@ -34,33 +42,21 @@ export class OpenClusterNotice {
     this.timer = clock.timer(clock.now() + PAUSE_MS, () => this.check());
   }
 
-  /** Logs the members that keep a new cluster from creating its first user, because they are missing or
-   *  have an older build. */
-  private reportBlockers(): void {
-    const { options, view } = this.context;
-    const names = view.levelBlockers(LEVEL_WITH.users).map(({ member }) => member.name);
-    if (names.length === 0) return;
-    options.log({
-      level: 'warn',
-      event: 'first-administrator',
-      message: `No client can log in before the user admin exists. Start or upgrade ${names.join(', ')}`,
-      fields: { waitingFor: names.join(',') },
-      change: { about: 'first-administrator', state: names.join(',') },
-    });
+  private check(): void {
+    const { firstAdministrator, machine, view } = this.context;
+    const { isAwaited, isNameTaken, name } = firstAdministrator;
+    if (!view.isCurrent || isAwaited) this.checkLater();
+    if (!view.isCurrent) return;
+    if (!isAwaited) {
+      if (machine.users.admitAnonymous) this.warn(OPENED);
+    } else if (isNameTaken) this.warn(nameTaken(name));
+    // In a new cluster, every node waits for the leader's entry for a moment.
+    else if (view.role !== 'leader' && this.hasWaited) this.warn(NOT_LEADING);
+    this.hasWaited = true;
   }
 
-  private check(): void {
-    const { firstAdministrator, machine, options, view } = this.context;
-    const { clusterLevel, commitIndex } = view;
-    const isKnown = view.leader !== null && commitIndex > 0 && machine.lastApplied >= commitIndex;
-    if (!isKnown || clusterLevel < LEVEL_WITH.users || firstAdministrator.isAwaited) {
-      if (isKnown && firstAdministrator.isAwaited) this.reportBlockers();
-      this.checkLater();
-      return;
-    }
-    const { isOn, needsNoPassword } = machine.users.default.permissions.user;
-    if (isOn && needsNoPassword) {
-      options.log({ level: 'warn', event: 'open-cluster', message, fields: {} });
-    }
+  private warn(message: string): void {
+    const change = { about: 'open-cluster', state: message };
+    this.context.options.log({ level: 'warn', event: 'open-cluster', message, fields: {}, change });
   }
 }

@@ -132,7 +132,12 @@ export class ChangeWait implements Deferred {
       identity.refusalTo(findCommand(NAME)!, [NAME, prefix]) ??
       databaseRefusal({ entry: { actor: account }, cluster: machine }, database);
     if (refusal !== null) return refusal;
-    const changedAt = machine.lastPermissionChange(account.name, byteString(prefix), this.from);
+    const changedAt = machine.lastPermissionChange(
+      account.name,
+      byteString(prefix),
+      this.from,
+      database,
+    );
     // The error names one position that is after both kinds of gaps.
     if (changedAt !== null) {
       const begin = machine.changesBegin;

@@ -3,6 +3,8 @@ import type { Limits } from '../../base/limits.ts';
 import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { Queue } from '../../base/queue.ts';
+import type { Permissions } from '../../kv/access/permissions.ts';
+import { Glob } from '../../kv/commands/glob.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import {
@@ -14,12 +16,33 @@ import {
 import { Audiences, type Distribution } from './audiences.ts';
 import { Cursors } from './cursors.ts';
 import { DeliveryStart } from './delivery-start.ts';
+import { EarlierUsers } from './earlier-users.ts';
 import { RecentMessages } from './recent-messages.ts';
 import type { Subscriber } from './subscriber.ts';
 
 function tellGateway(subscriber: Subscriber, change: SubscriptionChange): void {
   if (subscriber.gateway?.kind === 'relayed') subscriber.deliver(formatNotice(change));
 }
+
+/** Whether these permissions suffice for all subscriptions of the client. */
+function allows(permissions: Permissions, { subscribed }: Subscriber): boolean {
+  const channels = [...subscribed.names('channel'), ...subscribed.names('shard')];
+  return (
+    SUBSCRIPTION_COMMANDS.every(
+      ({ begin, kind }) =>
+        subscribed.count(kind) === 0 || permissions.mayRun(findCommand(bytesOf(begin))!),
+    ) &&
+    channels.every((name) => permissions.mayUseChannel(name)) &&
+    subscribed.names('pattern').every((name) => permissions.maySubscribeToPattern(name))
+  );
+}
+
+/** How the channels of key events begin. A client gets those only for keys that it may read. */
+const EVENTS = '__key';
+
+const mayGetKeyEvents = ({ subscribed }: Subscriber): boolean =>
+  subscribed.names('channel').some((name) => name.startsWith(EVENTS)) ||
+  subscribed.names('pattern').some((pattern) => new Glob(pattern).mayMatchWith(EVENTS));
 
 /**
  * The pub/sub subscriptions of this node's clients. PUBLISH is a log entry, so every node applies
@@ -31,6 +54,7 @@ export class Subscriptions implements Distribution {
   readonly recent: RecentMessages;
   readonly cursors: Cursors;
   private readonly machine: StateView;
+  private readonly earlierUsers = new EarlierUsers();
   /** The entry whose messages are being delivered. */
   private index: Index = INDEX_ZERO;
   /** The entries after which subscriptions wait to change, in order. */
@@ -103,24 +127,31 @@ export class Subscriptions implements Distribution {
   restartFromState(): void {
     const { clockMs, lastApplied } = this.machine;
     this.recent.restartAt({ index: lastApplied, clockMs });
+    this.earlierUsers.restartAt(lastApplied, this.machine.users.accounts);
     this.cursors.applied(lastApplied, clockMs);
+  }
+
+  /** Whether a user may get the messages after this entry, because it could have had them then. */
+  mayReplay(subscriber: Subscriber, user: string, index: number): boolean {
+    const now = subscriber.permissions?.readPatterns ?? [];
+    const hasEvents = mayGetKeyEvents(subscriber);
+    const hadKeys = (then: Permissions) =>
+      now.every(
+        ({ glob, pattern }) =>
+          then.mayReadAllWith(glob.prefix) ||
+          then.readPatterns.some((old) => old.pattern === pattern),
+      );
+    const wasAllowed = (then: Permissions) =>
+      allows(then, subscriber) && (!hasEvents || hadKeys(then));
+    return this.earlierUsers.everySince(index, user, wasAllowed);
   }
 
   /** Called when users have changed. Disconnects each client that could no longer make one of its
    *  subscriptions, so that no later failover has to. */
   dropForbidden(): void {
     for (const subscriber of this.audiences.subscribers()) {
-      const { permissions, subscribed } = subscriber;
-      const channels = [...subscribed.names('channel'), ...subscribed.names('shard')];
-      const isAllowed =
-        permissions !== null &&
-        SUBSCRIPTION_COMMANDS.every(
-          ({ begin, kind }) =>
-            subscribed.count(kind) === 0 || permissions.mayRun(findCommand(bytesOf(begin))!),
-        ) &&
-        channels.every((name) => permissions.mayUseChannel(name)) &&
-        subscribed.names('pattern').every((name) => permissions.maySubscribeToPattern(name));
-      if (!isAllowed) subscriber.expel();
+      const { permissions } = subscriber;
+      if (permissions === null || !allows(permissions, subscriber)) subscriber.expel();
     }
   }
 
@@ -137,6 +168,7 @@ export class Subscriptions implements Distribution {
       this.recent.add(index, machine.clockMs, messages);
       receivers = audiences.isEmpty ? 0 : messages.map((one) => audiences.publish(one, this))[0]!;
     }
+    this.earlierUsers.applied(index, machine.users.accounts);
     this.cursors.applied(index, machine.clockMs);
     return receivers === null || this.start.isBefore(index) ? receivers : 0;
   }

@@ -36,8 +36,6 @@ export interface Recovered {
   readonly commitIndex: Index;
   /** Entry 1, the first configuration. Null if the log begins later: then the snapshot has it. */
   readonly firstEntry: Entry | null;
-  /** The index of the first command in the log; 0 if there is none. */
-  readonly firstCommand: Index;
   readonly segments: number;
   readonly batches: number;
   /** The length of the half-written tail that was truncated; 0 if there was none. */
@@ -62,7 +60,6 @@ export class FoundLog implements LogVisitor {
   private batches = 0;
   private commitIndex: Index = INDEX_ZERO;
   private firstEntry: Entry | null = null;
-  private firstCommand: Index = INDEX_ZERO;
   private readonly levels = new LevelHistory();
   private configurations: ConfigurationPoint[] = [];
   private latestTimeMs = 0;
@@ -92,7 +89,6 @@ export class FoundLog implements LogVisitor {
   entry(bytes: Uint8Array, at: number, length: number, entryIndex: Index): void {
     this.nextIndex = indexPlus(entryIndex, 1);
     if (bytes[at + 8] === EntryType.Command) {
-      if (this.firstCommand === 0) this.firstCommand = entryIndex;
       const timeMs = timeOf(bytes, at + ENTRY_HEADER_BYTES);
       if (timeMs > this.latestTimeMs) this.latestTimeMs = timeMs;
     } else if (bytes[at + 8] === EntryType.FeatureLevel) {
@@ -114,7 +110,6 @@ export class FoundLog implements LogVisitor {
     this.configurations = this.configurations.filter((point) => point.from < from);
     this.nextIndex = from;
     if (from === 1) this.firstEntry = null;
-    if (from <= this.firstCommand) this.firstCommand = INDEX_ZERO;
   }
 
   /** Entries up to here are in the log, and were known to be committed. */
@@ -139,7 +134,6 @@ export class FoundLog implements LogVisitor {
       // S8: a snapshot contains committed entries only.
       commitIndex: snapshot !== null && snapshot.index > committed ? snapshot.index : committed,
       firstEntry: this.firstEntry,
-      firstCommand: this.firstCommand,
       segments: this.segments.count,
       batches: this.batches,
       tornBytes: end.kind === 'torn' ? end.endOffset - end.offset : 0,

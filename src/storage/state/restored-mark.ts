@@ -1,10 +1,6 @@
 import type { Disk } from '../../platform/disk.ts';
 
-/**
- * A restored directory has data, but begins a new cluster. A backup doesn't say whether the old cluster
- * used TLS. So `dkvs restore` leaves this empty file, and `dkvs serve` then demands TLS or --insecure
- * beyond loopback. Directories that older versions have restored lack it, and start as before.
- */
+/** `dkvs restore` leaves this empty file, so that a start can tell an unfinished restore from other damage. */
 export const RESTORED_MARK = 'restored';
 
 /**

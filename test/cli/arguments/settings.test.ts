@@ -5,16 +5,13 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { parseArguments } from '../../../src/cli/arguments/arguments.ts';
 import { nodesOf } from '../../../src/cli/connect.ts';
+import { isLoopback } from '../../../src/client/address.ts';
 import { msOf } from '../../../src/client/duration.ts';
 import { CliError } from '../../../src/nodejs/exit.ts';
 import type { OptionSpec } from '../../../src/nodejs/settings/options.ts';
 import { resolveSettings } from '../../../src/nodejs/settings/settings.ts';
 import { didYouMean, editDistance } from '../../../src/nodejs/settings/suggest.ts';
-import {
-  isLoopback,
-  parseEndpoint,
-  parseMembers,
-} from '../../../src/server/settings/member-addresses.ts';
+import { parseEndpoint, parseMembers } from '../../../src/server/settings/member-addresses.ts';
 
 const option = (name: string, kind: OptionSpec['kind'], fallback?: string): OptionSpec => ({
   name,

@@ -14,7 +14,6 @@ import type { RunningServer, ServeSettings } from '../../../src/server/serve-con
 import type { MemberAddress } from '../../../src/server/settings/member-addresses.ts';
 import { localPeerSecret, readPeerSecret } from '../../../src/server/settings/peer-secret.ts';
 import { limitsFor } from '../../../src/server/settings/serve-settings.ts';
-import { markAsRestored } from '../../../src/storage/state/restored-mark.ts';
 import { Storage } from '../../../src/storage/storage.ts';
 import { directory as newMember, smallLimits } from '../../storage/world.ts';
 import { until } from '../../until.ts';
@@ -154,7 +153,7 @@ describe('dkvs serve', () => {
     }
   });
 
-  it('serves a network from a restored directory only with TLS or --insecure', async (test) => {
+  it('serves a network from a used directory only with TLS or --insecure', async (test) => {
     const data = mkdtempSync(join(tmpdir(), 'dkvs-restored-'));
     test.after(() => rmSync(data, { recursive: true }));
     const secret = `--peer-secret-file=${localPeerSecret(data)}`;
@@ -165,11 +164,7 @@ describe('dkvs serve', () => {
       await main([...line, ...flags], io, tableOf([serveCommand(start)]));
       return io.stderr.text;
     };
-    assert.match(await errorOf(), /would listen now/);
-    const disk = new NodeDisk(data);
-    markAsRestored(disk);
-    disk.close();
-    assert.match(await errorOf(), /so a restored cluster needs TLS\n/);
+    assert.match(await errorOf(), /so the node needs TLS\n/);
     assert.match(await errorOf('--insecure'), /would listen now/);
     assert.match(await errorOf('--tls-cert=cert', '--tls-key=key'), /would listen now/);
   });
@@ -488,7 +483,7 @@ describe('dkvs serve', () => {
     assert.doesNotMatch(some, /0123456789/);
     const { io, replica, code } = serve(...argv, '--insecure');
     await isReady(io);
-    assert.equal(replica.settings!.isExposed, false);
+    assert.equal(replica.settings!.failureWithoutUsers, undefined);
     replica.fail(new Error('over'));
     await code;
     rmSync(directory, { recursive: true });
@@ -501,34 +496,24 @@ describe('dkvs serve', () => {
     mkdirSync(join(volume, '.snapshot'));
     writeFileSync(secret, '0123456789abcdef\n');
     const argv = ['serve', '--name', 'a', '--cluster', 'a=10.0.0.1:1', '--data', volume];
-    const isRefused = async () => {
-      const { io, replica, code } = serve(...argv, '--peer-secret-file', secret);
-      let exitCode: number | null = null;
-      void code.then((ended) => {
-        exitCode = ended;
-      });
-      await until(
-        () => exitCode !== null || io.stdout.text !== '',
-        () => io.stderr.text,
+    const isCalledNew = async () => {
+      const { io, code } = serve(...argv, '--peer-secret-file', secret);
+      assert.equal(await code, 2);
+      assert.match(
+        io.stderr.text,
+        /(cluster needs TLS and a password for its user admin|node needs TLS)\n/,
       );
-      if (exitCode !== null) {
-        assert.match(io.stderr.text, /a new cluster needs TLS and a password for its user admin\n/);
-        return true;
-      }
-      assert.match(io.stderr.text, /"without-tls"/);
-      replica.fail(new Error('over'));
-      await code;
-      return false;
+      return io.stderr.text.includes('a new cluster needs');
     };
-    assert.ok(await isRefused());
+    assert.ok(await isCalledNew());
     const disk = new NodeDisk(volume);
     Storage.create(disk, smallLimits, newMember);
-    assert.ok(await isRefused(), 'the first start has waited for the others in vain');
+    assert.ok(await isCalledNew(), 'the first start has waited for the others in vain');
     const storage = Storage.open(disk, smallLimits, new Uint8Array(START_ID_BYTES));
     assert.ok(storage instanceof Storage);
     await new Promise<void>((saved) => storage.saveIdentity({ established: true }, saved));
     await new Promise<void>((closed) => storage.close(closed));
-    assert.equal(await isRefused(), false, 'the cluster exists');
+    assert.equal(await isCalledNew(), false, 'the cluster exists');
     disk.close();
     rmSync(volume, { recursive: true });
   });
@@ -568,7 +553,7 @@ describe('dkvs serve', () => {
     mkdirSync(data);
     writeFileSync(join(data, 'state.0'), '');
     const argv = ['serve', '--name', 'a', '--cluster', 'a=10.0.0.1:1', '--data', data];
-    const asked = ['--peer-secret-file', file];
+    const asked = ['--peer-secret-file', file, '--tls-cert=cert', '--tls-key=key'];
     const refusal = async () => {
       const { io, replica, code } = serve(...argv, ...asked);
       assert.equal(await code, 2);
@@ -583,20 +568,17 @@ describe('dkvs serve', () => {
     await isReady(io);
     assert.equal(Buffer.from(replica.settings!.peerSecret!).toString(), '0123456789abcdef');
     assert.doesNotMatch(io.stderr.text, /0123456789/);
-    assert.match(io.stderr.text, /"warn".*"without-tls".*Anyone who can read the traffic/);
+    assert.equal(replica.settings!.failureWithoutUsers?.code, 'open');
     replica.fail(new Error('over'));
     await code;
     rmSync(directory, { recursive: true });
   });
 
-  it('warns that DKVS_REQUIREPASS has no effect, and starts', async () => {
+  it('refuses to begin an open cluster with DKVS_REQUIREPASS', async () => {
     const [io, replica] = [new FakeIo(), new FakeReplica()];
     io.env['DKVS_REQUIREPASS'] = 'sesame';
-    const code = main(LINE, io, tableOf([serveCommand(replica.start)]));
-    await isReady(io);
-    replica.fail(new Error('over'));
-    await code;
-    assert.match(io.stderr.text, /"warn".*DKVS_REQUIREPASS has no effect.*acl setuser default/);
+    assert.equal(await main(LINE, io, tableOf([serveCommand(replica.start)])), 2);
+    assert.match(io.stderr.text, /DKVS_REQUIREPASS doesn't protect.*\n.*DKVS_ADMIN_PASSWORD/);
     assert.doesNotMatch(io.stderr.text, /sesame/);
   });
 

@@ -121,7 +121,7 @@ it('the page "Recover a cluster" leads through two disasters', {
   await site.run(onLoopback(production.stepsOf('Create the secrets', 1)[0]!));
   setUpMachines();
   await startNodes();
-  await site.run(production.stepsOf('Create users', 1)[0]!);
+  await site.run(production.stepsOf('Create users', 2)[0]!);
   await site.run(production.stepsOf('Schedule backups', 1)[0]!);
   await run('cp backup-password /etc/dkvs/');
   await startArchiver();

@@ -115,7 +115,10 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
     ...[1, 2, 3].map((number) => setUp(site, number)),
   );
   const admin = '--user admin --password-file /etc/dkvs/admin-password';
-  await follow('Create users', 1);
+  await follow('Create users', 2);
+  const asDefault = '--password-file default-password';
+  await run(`dkvs set app:greeting hello ${asDefault}`);
+  await run(`dkvs acl list ${asDefault} 2>&1 | grep -q NOPERM`);
   await run('openssl rand -hex 24 > report-password');
   for (const [, user, rules] of security.text.matchAll(/^ACL SETUSER (app|report) on \S+ (.*)/gm))
     await run(

@@ -43,7 +43,7 @@ it('a node joins a cluster with users as its administrator', async () => {
   }
 });
 
-it('a password for the administrator keeps no node out of a cluster without users', async () => {
+it('a password for the administrator keeps no node out of an open cluster', async () => {
   const cluster = await Cluster.start();
   try {
     const file = join(cluster.directory, 'admin-password');

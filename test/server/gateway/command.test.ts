@@ -74,14 +74,18 @@ describe('dkvs gateway', { skip: slow }, () => {
     await rig.alone();
     assert.equal(await rig.ask('ACL SETUSER default >hunter2'), 'OK');
     const url = `redis://:hunter2@${rig.address(1)}`;
-    const gateway = await rig.ready(rig.gateway(`--connect=${url}`, '--log-level=debug'));
+    const withLogin = rig.gateway(`--connect=${url}`);
+    assert.equal(await withLogin.exitCode, 2);
+    assert.match(withLogin.log, /takes no login/);
+    const gateway = await rig.ready(
+      rig.gateway(`--connect=${rig.address(1)}`, '--log-level=debug'),
+    );
     const lines = ['INCR n', 'AUTH hunter3', 'AUTH hunter2', 'INCR n', 'AUTH "hunter2'];
     const replies = await typeAt(rig.dial(), ...lines);
     assert.match(replies, /^-NOAUTH .* -WRONGPASS .* \+OK :1 -ERR /);
     const misplaced = rig.gateway(url);
     assert.equal(await misplaced.exitCode, 2);
-    assert.match(gateway.log, /ignores the login/);
-    const shown = [replies, gateway.log, misplaced.log, await rig.get('/metrics')];
+    const shown = [replies, gateway.log, withLogin.log, misplaced.log, await rig.get('/metrics')];
     assert.doesNotMatch(shown.join(), /hunter/);
   });
 });

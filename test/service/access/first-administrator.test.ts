@@ -126,56 +126,134 @@ describe('a new cluster with a password for its administrator', () => {
   });
 });
 
-describe('an existing cluster whose nodes get a password for an administrator', () => {
-  for (const [what, command] of [
-    ['data', ['SET', 'k', 'v']],
-    ['clients that only read', ['GET', 'k']],
-  ] as const) {
-    test(`keeps its clients if it has ${what}`, { skip: slow }, () => {
-      const world = new World(4, 3);
-      world.startAll();
-      const first = world.elect();
-      world.upgraded();
-      assert.doesNotMatch(world.client(first).ask(...command), /^-/);
-      for (const node of world.nodes) {
-        world.kill(node);
-        node.adminPassword = bytesOf(PASSWORD);
-        world.start(node);
-        const client = world.client(node);
-        client.send('CLIENT', 'CAPA', 'redirect');
-        assert.equal(client.ask('PING'), '+OK');
-        for (let i = 0; i < 50; i++) {
-          const reply = client.ask('GET', 'k');
-          assert.doesNotMatch(reply, /^-NOAUTH/);
-          world.run(10);
+describe('a cluster that has run, and whose nodes get a password for an administrator', () => {
+  const CHANGED = 'changed password';
+  const administrator = (name: string) =>
+    `ACL SETUSER ${name} on >pw allkeys allchannels allcommands`;
+
+  /** Runs the commands without a login, and restarts all nodes with the password. */
+  function restartedAfter(...commands: readonly string[]): World {
+    const world = new World(4, 3);
+    world.startAll();
+    const client = world.client(world.elect());
+    for (const command of ['SET k v', ...commands]) client.send(...command.split(' '));
+    assert.ok(world.until(() => client.replies.length === commands.length + 1));
+    world.run(200);
+    for (const node of world.nodes) {
+      world.kill(node);
+      node.adminPassword = bytesOf(PASSWORD);
+    }
+    world.startAll();
+    return world;
+  }
+
+  /** Everything that anonymous clients are told for this long, at any node and in any way. */
+  function anonymousReplies(world: World, forMs: number, nodes = world.nodes): string {
+    const clients = [];
+    for (let ms = 0; ms < forMs; ms += 20) {
+      for (const node of nodes) {
+        for (const login of [false, true]) {
+          const client = world.client(node);
+          if (login) client.send('AUTH', 'default', 'anything');
+          client.send('READS', 'stale', 'GET', 'k');
+          client.send('GET', 'k');
+          clients.push(client);
         }
       }
-      world.upgraded();
-      world.run(1000);
-      const client = world.client(world.elect());
-      assert.equal(client.ask('ACL', 'USERS'), '[$default]');
-      world.run(6000);
-      for (const { logs } of world.nodes) {
-        const said = logs.filter(({ event }) => event === 'open-cluster');
-        assert.match(said.map(({ message }) => message).join('\n'), /^Anyone who .*default off"$/);
-      }
+      world.run(20);
+    }
+    world.run(3000);
+    const texts = clients.flatMap(({ replies }) =>
+      replies.map((reply) => (reply.kind === 'error' ? reply.text.split(' ')[0] : reply.kind)),
+    );
+    return [...new Set(texts)]
+      .filter((code) => code !== 'TRYAGAIN')
+      .sort()
+      .join();
+  }
+
+  const warnings = ({ logs }: Node) =>
+    logs.flatMap(({ event, message }) => (event === 'open-cluster' ? message : [])).join('\n');
+
+  const OPEN = {
+    'only data': [],
+    'a user beside default': ['ACL SETUSER app on >pw allkeys +@read'],
+    'a default user that was only limited': ['ACL SETUSER default -flushall'],
+    'an administrator of a different name': [administrator('ops')],
+  };
+  for (const [what, commands] of Object.entries(OPEN)) {
+    test(`is closed, and serves no anonymous command meanwhile, if it has ${what}`, {
+      skip: commands.length > 0 && slow,
+    }, () => {
+      const world = restartedAfter(...commands);
+      assert.equal(anonymousReplies(world, 800), 'NOAUTH,WRONGPASS');
+      const admin = logIn(world, world.elect());
+      assert.equal(admin.ask('GET', 'k'), '$v');
+      assert.match(admin.ask('ACL', 'LIST'), /user default off /);
     });
   }
 
-  test('keeps its clients on a node that joins it', { skip: slow }, () => {
-    const world = new World(5, 3);
+  test('keeps the password of an administrator that exists', { skip: slow }, () => {
+    const world = restartedAfter(administrator('admin'));
+    assert.equal(anonymousReplies(world, 800), 'NOAUTH,WRONGPASS');
+    const client = world.client(world.elect());
+    assert.match(client.ask('AUTH', 'admin', PASSWORD), /^-WRONGPASS/);
+    assert.equal(client.ask('AUTH', 'admin', 'pw'), '+OK');
+  });
+
+  test('resets no password, and closes no default user that an administrator has opened', {
+    skip: slow,
+  }, () => {
+    const world = restartedAfter();
+    const admin = logIn(world, world.elect());
+    assert.equal(admin.ask('ACL', 'SETUSER', 'admin', 'resetpass', `>${CHANGED}`), '+OK');
+    assert.equal(admin.ask('ACL', 'SETUSER', 'default', 'on', '-@all', '+get'), '+OK');
+    for (const node of world.nodes) world.kill(node);
     world.startAll();
     const leader = world.elect();
-    world.upgraded();
+    world.run(6000);
     const client = world.client(leader);
-    assert.equal(client.ask('SET', 'k', 'v'), '+OK');
-    client.send('MEMBER', 'ADD', 'n4', 'n4:7001@17001');
-    assert.ok(world.until(() => client.replies.length === 2));
-    const [, reply] = client.replies;
-    assert.ok(reply?.kind === 'array' && reply.items[1]?.kind === 'bulk');
-    const joined = world.join(reply.items[1].bytes, bytesOf(PASSWORD));
-    assert.doesNotMatch(world.client(joined).ask('GET', 'k'), /^-NOAUTH/);
-    world.run(1000);
-    assert.equal(world.client(leader).ask('ACL', 'USERS'), '[$default]');
+    assert.equal(client.ask('GET', 'k'), '$v');
+    assert.match(client.ask('AUTH', 'admin', PASSWORD), /^-WRONGPASS/);
+    assert.equal(client.ask('AUTH', 'admin', CHANGED), '+OK');
+    assert.match(warnings(leader), /^Clients need no login, because an administrator/);
   });
+
+  test('refuses anonymous clients, and says why, if a lesser user has the name', {
+    skip: slow,
+  }, () => {
+    const world = restartedAfter('ACL SETUSER admin on >pw allkeys +get');
+    assert.equal(anonymousReplies(world, 100), 'NOAUTH');
+    world.run(4000);
+    const client = world.client(world.elect());
+    assert.equal(client.ask('AUTH', 'admin', 'pw'), '+OK');
+    assert.match(client.ask('SET', 'k', 'w'), /^-NOPERM/);
+    assert.match(warnings(world.leader!), /the user admin exists.*--admin-user/);
+  });
+
+  for (const way of ['restarts', 'joins'] as const) {
+    test(`is closed by one follower that ${way} with it`, { skip: slow }, () => {
+      const world = new World(5, 3);
+      world.startAll();
+      const leader = world.elect();
+      const client = world.client(leader);
+      assert.equal(client.ask('SET', 'k', 'v'), '+OK');
+      let node = world.nodes.find((one) => one !== leader)!;
+      if (way === 'joins') {
+        client.send('MEMBER', 'ADD', 'n4', 'n4:7001@17001');
+        assert.ok(world.until(() => client.replies.length === 2));
+        const [, reply] = client.replies;
+        assert.ok(reply?.kind === 'array' && reply.items[1]?.kind === 'bulk');
+        node = world.join(reply.items[1].bytes, bytesOf(PASSWORD));
+      } else {
+        world.kill(node);
+        node.adminPassword = bytesOf(PASSWORD);
+        world.start(node);
+      }
+      assert.match(anonymousReplies(world, 500, [node]), /^NOAUTH(,WRONGPASS)?$/);
+      world.run(6000);
+      assert.equal(world.client(leader).ask('GET', 'k'), NOAUTH);
+      assert.equal(logIn(world, world.elect()).ask('GET', 'k'), '$v');
+    });
+  }
 });

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import { READING_FEEDS } from '../../../src/kv/access/permission-history.ts';
+import { findCommand } from '../../../src/protocol/commands/command-table.ts';
 import { slow } from '../../amount.ts';
 import { pick } from '../../kv/generated/syntax.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
@@ -29,6 +33,44 @@ function started(rules: string, { size = 1, seed = 1 } = {}) {
   };
   return { world, leader, run, ann };
 }
+
+describe('CHANGES from before the user could read the feed', () => {
+  const SECRET = ['SET key secret', 'DEL key', 'SELECT 1', 'SET key secret', 'DEL key'];
+  const cases = {
+    'a new user': ['+get', 'DELUSER eve', 'SETUSER eve on nopass allkeys +@all', [0, 1]],
+    'a user that gains the command': ['+@connection', 'USERS', 'SETUSER eve +@read', [0, 1]],
+    'a user that gains a database': ['+@read', 'USERS', 'SETUSER eve +select|1', [1]],
+  } as const;
+  for (const [who, [rules, before, grant, databases]] of Object.entries(cases)) {
+    it(`shows nothing to ${who}, also after a restart`, () => {
+      const { world, leader, run } = started('~a:*', { level: FEATURE_LEVEL });
+      run(`ACL SETUSER eve on nopass allkeys ${rules}`, `ACL ${before}`, ...SECRET);
+      const { revision } = leader.machine;
+      run(`ACL ${grant}`, 'SET key public');
+      for (const isRestarted of [false, true]) {
+        if (isRestarted) {
+          world.kill(leader);
+          world.start(leader);
+          world.elect();
+        }
+        const eve = world.client(leader);
+        assert.equal(eve.ask('AUTH', 'eve', 'pw'), '+OK');
+        const first = `${revision - SECRET.length + 2}`;
+        if (databases.length === 1) assert.match(eve.ask('CHANGES', '', 'FROM', first), /secret/);
+        for (const database of databases) {
+          assert.equal(eve.ask('SELECT', `${database}`), '+OK');
+          assert.equal(eve.ask('CHANGES', '', 'FROM', first), tooOld(revision));
+        }
+        assert.match(eve.ask('CHANGES', '', 'FROM', `${revision + 1}`), /\$key \$public/);
+      }
+    });
+  }
+
+  it('goes by the same flags as the command', () => {
+    const { flags, group, name } = findCommand(bytesOf('changes'))!;
+    assert.deepEqual({ flags, group, name }, READING_FEEDS);
+  });
+});
 
 describe('CHANGES across a change of permissions', () => {
   it('names the position after the last change, and goes on from there', () => {

@@ -1,7 +1,6 @@
 import { byteString } from '../../../base/bytes/bytes.ts';
 import { DATABASES } from '../../../base/limits.ts';
 import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
-import { LOGIN_ADVICE } from '../../../base/redis-logins.ts';
 import { type ErrorReply, error, OK } from '../../../base/replies/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
 import { DATABASES_SETTING, databaseCountOf } from '../../database-count.ts';
@@ -85,7 +84,8 @@ export const configSet = defineCommand({
       } else {
         const name = byteString(args[i]!.subarray(0, SHOWN_MAX)).toLowerCase();
         const setting = otherSetting(name, text, rulesAt(level));
-        if (typeof setting === 'string') return failed(name, LOGIN_ADVICE.get(name) ?? setting);
+        if (typeof setting === 'string')
+          return failed(name, rulesAt(level).loginAdvice.get(name) ?? setting);
         if (others.has(setting.name)) return failed(name, 'duplicate parameter');
         others.set(setting.name, setting.value);
       }

@@ -112,8 +112,10 @@ export const resubscribe: Handler = (client, { subscriptions }, args) => {
   return OK;
 };
 
-export const replay: Handler = (client, { subscriptions: { audiences, cursors } }, [position]) => {
+export const replay: Handler = (client, { subscriptions }, [position]) => {
+  const { audiences, cursors } = subscriptions;
   const index = position === undefined ? null : parseDigits(position);
   if (index === null || client.cursor?.state !== 'returning') return syntaxError;
+  if (!subscriptions.mayReplay(client, client.identity.name, index)) return error(FORGOTTEN);
   return cursors.beginReplay(client, index, audiences.reserved) ? OK : error(FORGOTTEN);
 };

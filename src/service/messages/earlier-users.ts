@@ -1,0 +1,51 @@
+import { Queue } from '../../base/queue.ts';
+import type { Permissions } from '../../kv/access/permissions.ts';
+import type { Account } from '../../kv/access/users.ts';
+
+/** The most changes of users that are remembered. */
+const CHANGES_MAX = 4096;
+
+interface UserChange {
+  readonly index: number;
+  readonly name: string;
+  /** The user's permissions before that entry; null if it didn't exist, or was off. */
+  readonly before: Permissions | null;
+}
+
+/** The permissions that users had at the recent messages, so that a replay grants nothing in hindsight. */
+export class EarlierUsers {
+  private accounts: ReadonlyMap<string, Account> = new Map();
+  private readonly changes = new Queue<UserChange>();
+  /** The last entry whose changes aren't remembered. */
+  private forgotten = 0;
+
+  /** Forgets all changes. These are the users after that entry. */
+  restartAt(index: number, accounts: ReadonlyMap<string, Account>): void {
+    while (this.changes.length > 0) this.changes.shift();
+    this.accounts = accounts;
+    this.forgotten = index;
+  }
+
+  /** Takes the users after an entry. */
+  applied(index: number, accounts: ReadonlyMap<string, Account>): void {
+    if (accounts === this.accounts) return;
+    for (const [name, { version }] of accounts) {
+      const old = this.accounts.get(name);
+      if (old?.version === version) continue;
+      const before = old?.permissions.user.isOn === true ? old.permissions : null;
+      this.changes.push({ index, name, before });
+      if (this.changes.length > CHANGES_MAX) this.forgotten = this.changes.shift()!.index;
+    }
+    this.accounts = accounts;
+  }
+
+  /** Whether all former permissions that the user has had since this entry pass the test. */
+  everySince(index: number, user: string, test: (permissions: Permissions) => boolean): boolean {
+    const { changes } = this;
+    for (let at = changes.length - 1; at >= 0 && changes.at(at).index > index; at--) {
+      const { before, name } = changes.at(at);
+      if (name === user && (before === null || !test(before))) return false;
+    }
+    return index >= this.forgotten;
+  }
+}
