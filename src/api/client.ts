@@ -2,9 +2,19 @@
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 
 import { Client, type ClientOptions } from '../client/client.ts';
-import { databaseInOptions } from '../client/cluster-url.ts';
+import { checkNoSurplus } from '../client/context/argument-counts.ts';
+import {
+  checkedOptions,
+  flag,
+  type OptionRules,
+  type Rule,
+} from '../client/context/option-check.ts';
+import { UsageError } from '../client/errors.ts';
+import { checkedDeadline, checkedLevel } from '../client/requests/checks.ts';
+import { shown } from '../client/shown.ts';
 import { loginOf, transportFor } from '../nodejs/network/client-transport.ts';
 import type { ClientTls } from '../nodejs/tls/settings.ts';
+import { ACCESS_OPTIONS, checkNodes } from './connect-options.ts';
 
 export type { Address } from '../client/address.ts';
 export {
@@ -50,6 +60,23 @@ export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
   readonly database?: number;
 }
 
+const amount: Rule = (value, name) => {
+  if (typeof value === 'number' && value > 0) return value;
+  throw new UsageError(`${name} must be a positive number, not ${shown(value)}`);
+};
+
+const OPTIONS: OptionRules<ConnectOptions> = {
+  ...ACCESS_OPTIONS,
+  deadlineMs: checkedDeadline,
+  attemptMs: amount,
+  exactlyOnce: flag,
+  reads: checkedLevel,
+  pendingMax: amount,
+  pendingBytesMax: amount,
+  hasPatience: flag,
+  detailedErrors: flag,
+};
+
 /**
  * A client of one cluster, over Node's sockets. It connects when the first command needs it.
  *
@@ -67,11 +94,16 @@ export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
  * @throws UsageError when `nodes` is empty, one of them is not `host:port`, a certificate can't be used,
  *   or a user has no password.
  */
+export function connect(nodes: ClientOptions['nodes'], options?: ConnectOptions): Client;
 export function connect(
   nodes: ClientOptions['nodes'],
-  { tls = false, user, password, database: given, ...options }: ConnectOptions = {},
+  given?: ConnectOptions,
+  ...surplus: []
 ): Client {
-  const database = databaseInOptions(given, (text) => process.emitWarning(text, 'DkvsWarning'));
+  checkNoSurplus('connect', 2, surplus);
+  checkNodes(nodes);
+  const checked = checkedOptions('connect', given, OPTIONS);
+  const { tls = false, user, password, database, ...options } = checked;
   const transport = { ...transportFor(tls, loginOf(user, password)), database };
   return new Client(transport, { ...options, nodes });
 }

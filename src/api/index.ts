@@ -1,28 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 
-import { readFileSync } from 'node:fs';
 import { Client } from '../client/client.ts';
-import {
-  type ClusterTarget,
-  databaseInOptions,
-  databaseNumber,
-  parseTarget,
-  securityOfUrl,
-} from '../client/cluster-url.ts';
-import { textOf } from '../client/context/arguments.ts';
+import { type ClusterTarget, databaseNumber, parseTarget } from '../client/cluster-url.ts';
+import { checkNoSurplus } from '../client/context/argument-counts.ts';
 import type { DatabaseHost } from '../client/context/caller.ts';
-import {
-  duration,
-  OptionCheck,
-  type OptionRules,
-  orNull,
-  type Rule,
-} from '../client/context/option-check.ts';
+import { checkedOptions } from '../client/context/option-check.ts';
 import { clientOptions, Database } from '../client/database/database.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
-import { checkedLevel } from '../client/requests/checks.ts';
 import { shown } from '../client/shown.ts';
 import { uniqueName } from '../nodejs/files/unique-name.ts';
 import { loginOf, transportFor } from '../nodejs/network/client-transport.ts';
@@ -30,6 +16,7 @@ import { realTimers } from '../nodejs/time/real-timers.ts';
 import { SleepingClock } from '../nodejs/time/sleeping-clock.ts';
 import type { ClientTls } from '../nodejs/tls/settings.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
+import { checkNodes, DATABASE_OPTIONS as OPTIONS, securityFrom } from './connect-options.ts';
 
 export { type Change, type ChangeEvent, TooOldError } from '../client/changes.ts';
 export type { CommandOptions } from '../client/client.ts';
@@ -136,27 +123,6 @@ export interface DatabaseOptions {
   readonly database?: number;
 }
 
-const tlsRule: Rule = (value) => {
-  if (value !== null) return value;
-  throw new UsageError('tls must be true, false or an object with certificates, not null');
-};
-
-const passwordRule: Rule = (value) => {
-  if (typeof value === 'string' || value instanceof Uint8Array) return value;
-  throw new UsageError('the password must be text or bytes');
-};
-
-const OPTIONS: OptionRules<DatabaseOptions> = {
-  tls: tlsRule,
-  user: orNull(textOf),
-  password: passwordRule,
-  timeout: duration,
-  reads: checkedLevel,
-  database: (value) => databaseInOptions(value, warn),
-};
-const warn = (message: string): void => process.emitWarning(message, 'DkvsWarning');
-const optionCheck = new OptionCheck(warn);
-
 const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 const TIMEOUT = '10s';
 /** The longest delay that Node's timers accept. */
@@ -183,19 +149,21 @@ export function connect(options: DatabaseOptions): Database;
  *
  * @param where one or more nodes: `host:port,host:port`, a list, or `dkvs://user:password@host:port`,
  *   with `dkvss` for TLS; `redis` and `rediss` work too. Default: the variable DKVS_CONNECT, or a cluster
- *   on this machine. Only then do DKVS_USER, DKVS_PASSWORD, DKVS_TLS_CA and DKVS_DATABASE apply, so they
- *   never go to another cluster. DKVS_PASSWORD_FILE is never read.
+ *   on this machine. Only then do DKVS_USER, DKVS_PASSWORD, DKVS_TLS, DKVS_TLS_CA and DKVS_DATABASE
+ *   apply, so they never go to another cluster. DKVS_PASSWORD_FILE is never read.
  * @throws UsageError
  */
 export function connect(where?: string | readonly string[], options?: DatabaseOptions): Database;
 export function connect(
   first?: string | readonly string[] | DatabaseOptions,
   second?: DatabaseOptions,
+  ...surplus: []
 ): Database {
+  checkNoSurplus('connect', 2, surplus);
   const [where, options = {}] =
     second === undefined && hasOnlyOptions(first) ? [undefined, first] : [first, second];
-  const checked = optionCheck.check('connect', options, OPTIONS);
-  const { env } = process;
+  const checked = checkedOptions<DatabaseOptions>('connect', options, OPTIONS);
+  const env = where === undefined || where === null ? process.env : {};
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   if (typeof given !== 'string' && !Array.isArray(given)) {
     const example = "connect('db1:7001,db2:7001', { user, password })";
@@ -207,16 +175,12 @@ export function connect(
   }
   const target: ClusterTarget =
     typeof given === 'string' ? parseTarget(given) : { nodes: given, security: {} };
-  const { database: chosen, reads = 'index', timeout = TIMEOUT, ...security } = checked;
-  const database = chosen ?? target.database ?? (where === undefined ? databaseIn(env) : 0);
-  const fromEnvironment = where === undefined ? securityIn(env) : {};
-  const inUrl = securityOfUrl(
-    target,
-    (security.password ?? fromEnvironment.password) !== undefined,
-  );
-  const { password, tls = false, user } = { ...fromEnvironment, ...inUrl, ...security };
+  checkNodes(given);
+  const { reads = 'index', timeout = TIMEOUT } = checked;
+  const database = checked.database ?? target.database ?? databaseNumber(env['DKVS_DATABASE'] || 0);
+  const { password, tls, user } = securityFrom(checked, target, env);
   const deadlineMs = msOf(timeout, 'timeout');
-  const login = loginOf(user, password instanceof Uint8Array ? new Uint8Array(password) : password);
+  const login = loginOf(user, password);
   const client = new Client(
     { ...transportFor(tls, login, false), database },
     {
@@ -227,19 +191,6 @@ export function connect(
     },
   );
   return new Database(client, new NodeHost(), deadlineMs);
-}
-
-const databaseIn = (env: NodeJS.ProcessEnv): number => databaseNumber(env['DKVS_DATABASE'] || 0);
-
-type Security = Pick<DatabaseOptions, 'tls' | 'user' | 'password'>;
-
-function securityIn(env: NodeJS.ProcessEnv): Security {
-  const { DKVS_PASSWORD: password, DKVS_TLS_CA: ca, DKVS_USER: user } = env;
-  return {
-    ...(ca ? { tls: { ca: readFileSync(ca) } } : {}),
-    ...(password ? { password } : {}),
-    ...(user ? { user } : {}),
-  };
 }
 
 class NodeHost implements DatabaseHost {
@@ -272,6 +223,6 @@ class NodeHost implements DatabaseHost {
   }
 
   warn(message: string): void {
-    warn(message);
+    process.emitWarning(message, 'DkvsWarning');
   }
 }

@@ -1,12 +1,25 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
+
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
+import { checkNoSurplus, limitArguments } from '../client/context/argument-counts.ts';
+import { pairsOf, textOf } from '../client/context/arguments.ts';
+import {
+  anyValue,
+  checkedOptions,
+  duration,
+  durationOrZero,
+  listener,
+  type OptionRules,
+  orNull,
+} from '../client/context/option-check.ts';
 import type { Database } from '../client/database/database.ts';
 import { type Duration, msOf, msOrZeroOf } from '../client/duration.ts';
 import { UsageError, type WriteOutcome } from '../client/errors.ts';
 import { realTimers } from '../nodejs/time/real-timers.ts';
+import { DATABASE_OPTIONS } from './connect-options.ts';
 import type { NodeLogLine, NodeSettings, ReadyNode } from './embedded/messages.ts';
 import { NodeProcess } from './embedded/node-process.ts';
 import { type ClientTls, connect, type DatabaseOptions } from './index.ts';
@@ -53,6 +66,20 @@ export class NodeError extends Error {
   readonly outcome: WriteOutcome = 'not-applied';
 }
 
+/** The node checks names and addresses. */
+const OPTIONS: OptionRules<NodeOptions> = {
+  data: anyValue,
+  cluster: anyValue,
+  name: orNull(textOf),
+  join: anyValue,
+  address: textOf,
+  replace: textOf,
+  wait: durationOrZero,
+  settings: anyValue,
+  log: listener,
+};
+const WAIT_OPTIONS: OptionRules<{ readonly timeout?: Duration }> = { timeout: duration };
+
 const ALONE = { n1: '127.0.0.1:7001' };
 const WAIT = '30s';
 const LEAVE_TIMEOUT = '30s';
@@ -70,7 +97,10 @@ const LOG_LEVELS_SHOWN: readonly string[] = ['warn', 'error'];
  * It is a node like that of `dkvs serve`, with the same data directory and guarantees.
  * @throws NodeError if it can't start, UsageError
  */
-export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
+export function startNode(options: NodeOptions): Promise<EmbeddedNode>;
+export async function startNode(given: NodeOptions, ...surplus: []): Promise<EmbeddedNode> {
+  checkNoSurplus('startNode', 1, surplus);
+  const options = checkedOptions('startNode', given, OPTIONS);
   const cluster = membersIn(options.cluster ?? ALONE);
   const name = options.name ?? (options.join === undefined ? nameIn(cluster) : hostname());
   const waitMs = msOrZeroOf(options.wait ?? WAIT, 'wait');
@@ -126,13 +156,16 @@ export class EmbeddedNode {
    */
   connect(options: DatabaseOptions = {}): Database {
     const { nodes, tls } = this.access;
-    return connect(nodes, { ...options, tls: options.tls ?? clientTls(tls) });
+    const checked = checkedOptions('connect', options, DATABASE_OPTIONS);
+    if (checked.tls === false && tls?.mode === 'required')
+      throw new UsageError('tls is false, but the node requires TLS: leave that option out');
+    return connect(nodes, { ...checked, tls: checked.tls ?? clientTls(tls) });
   }
 
   /** Why the cluster can't count on this node now, as a sentence; null if it has its data, a vote and a
    *  leader. */
-  whyNotReady(): Promise<string | null> {
-    return this.child.check();
+  async whyNotReady(): Promise<string | null> {
+    return await this.child.check();
   }
 
   /**
@@ -140,7 +173,8 @@ export class EmbeddedNode {
    * @param timeout Default: no limit.
    * @throws NodeError with the reason if the time is over, or the node has ended
    */
-  async ready({ timeout }: { readonly timeout?: Duration } = {}): Promise<void> {
+  async ready(options: { readonly timeout?: Duration } = {}): Promise<void> {
+    const { timeout } = checkedOptions('ready', options, WAIT_OPTIONS);
     const waitMs = timeout === undefined ? Number.POSITIVE_INFINITY : msOf(timeout, 'timeout');
     const untilMs = performance.now() + waitMs;
     for (;;) {
@@ -163,7 +197,8 @@ export class EmbeddedNode {
    * @param timeout how long to try, for example while there is no leader. Default: 30 s.
    * @throws NodeError if it is still a member, such as the last one. Then it keeps running.
    */
-  async leave({ timeout = LEAVE_TIMEOUT }: { readonly timeout?: Duration } = {}): Promise<void> {
+  async leave(options: { readonly timeout?: Duration } = {}): Promise<void> {
+    const { timeout = LEAVE_TIMEOUT } = checkedOptions('leave', options, WAIT_OPTIONS);
     this.leaving ??= this.child.leave(msOf(timeout, 'timeout')).finally(() => {
       this.leaving = null;
     });
@@ -176,6 +211,14 @@ export class EmbeddedNode {
     return this.stop();
   }
 }
+
+limitArguments('node', EmbeddedNode.prototype, {
+  connect: 1,
+  whyNotReady: 0,
+  ready: 1,
+  stop: 0,
+  leave: 1,
+});
 
 /** Starts the node's child process. @throws NodeError */
 function processWith(
@@ -205,15 +248,26 @@ function membersIn(cluster: NonNullable<NodeOptions['cluster']>): readonly Liste
 
 /** Converts the options of `startNode` into the settings of `dkvs serve`. @throws UsageError */
 function settingsIn(
-  { address, data, join, replace, settings = {} }: NodeOptions,
+  { address, cluster: listed, data, join, replace, settings = {} }: NodeOptions,
   name: string,
   cluster: readonly Listed[],
 ): NodeSettings {
   if (typeof data !== 'string' || data === '') throw new UsageError('data must name a directory');
+  if (join === undefined && address !== undefined)
+    throw new UsageError("address works only with join: put this node's address in cluster");
+  if (join !== undefined && listed !== undefined && cluster.length > 1)
+    throw new UsageError('join takes the place of cluster: remove one of the two');
   const members = cluster.map(([member, at]) => `${member}=${at}`);
   const place = join === undefined ? { cluster: members } : { join, address };
-  const all = [...Object.entries({ name, data, replace, ...place }), ...Object.entries(settings)];
-  const given = all.filter(([, value]) => value !== undefined);
+  const others = pairsOf(settings, 'settings').filter(([, value]) => value !== undefined);
+  for (const [setting, value] of others) {
+    if (['address', 'cluster', 'data', 'join', 'name', 'replace'].includes(setting))
+      throw new UsageError(`${setting} is an option of startNode: move it out of settings`);
+    if (!Array.isArray(value) && !['string', 'number', 'boolean'].includes(typeof value))
+      throw new UsageError(`the setting ${setting} must be text, a number or a boolean`);
+  }
+  const own = Object.entries({ name, data, replace, ...place });
+  const given = [...own.filter(([, value]) => value !== undefined), ...others];
   return Object.fromEntries(given.map(([setting, value]) => [setting, String(value)]));
 }
 

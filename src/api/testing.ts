@@ -1,7 +1,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { integerOf } from '../client/collections/collection.ts';
+import { ANY, checkNoSurplus, limitArguments } from '../client/context/argument-counts.ts';
+import {
+  anyValue,
+  checkedOptions,
+  flag,
+  type OptionRules,
+} from '../client/context/option-check.ts';
 import { reports } from '../nodejs/client-reports.ts';
 import { installNodeNative } from '../nodejs/native.ts';
 import { LoopTurns } from '../nodejs/time/loop-turns.ts';
@@ -90,6 +99,29 @@ export class TestCluster extends SimulatedCluster {
   }
 }
 
+limitArguments('cluster', TestCluster.prototype, {
+  start: ANY,
+  connect: 1,
+  now: ANY,
+  advance: 1,
+  kill: 1,
+  restart: 1,
+  freeze: 1,
+  resume: 1,
+  cutOff: 2,
+  reconnect: 0,
+  loseReply: 1,
+  clear: 0,
+  listen: 0,
+  close: 0,
+});
+
+const OPTIONS: OptionRules<ClusterOptions> = {
+  seed: (value, name) => Number(integerOf(value as number, name)),
+  nodes: anyValue,
+  autoAdvance: flag,
+};
+
 /**
  * Starts a cluster in memory, for the tests of a program that uses DKVS:
  *
@@ -100,7 +132,10 @@ export class TestCluster extends SimulatedCluster {
  *     await cluster.advance('31m');
  *     assert.equal(await db.get('session'), null);
  */
-export async function testCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+export function testCluster(options?: ClusterOptions): Promise<TestCluster>;
+export async function testCluster(given?: ClusterOptions, ...surplus: []): Promise<TestCluster> {
+  checkNoSurplus('testCluster', 1, surplus);
+  const options = checkedOptions('testCluster', given, OPTIONS);
   installNodeNative();
   const cluster = new TestCluster(options);
   await cluster.start();

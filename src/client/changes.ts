@@ -72,6 +72,8 @@ const BLOCK_MS = 2000;
 /** A node counts as failed if it is silent for this much longer than BLOCK_MS. */
 const GRACE_MS = 500;
 
+const BEHIND = "the node doesn't have the feed's position yet";
+
 /** The cluster that a reader's position belongs to. A restored cluster may reuse its revisions. */
 export interface PositionOrigin {
   /** Null while it is unknown. `ChangeFollower` then sets it to that of the first node that it reads. */
@@ -97,7 +99,7 @@ export class ChangeFollower {
   private readonly options: FollowOptions;
   private readonly keeper: LineKeeper;
   private line: Line | null = null;
-  /** The nodes that can't answer CHANGES, such as those of an old build. */
+  /** The nodes that have refused CHANGES, or lack the position. */
   private readonly refusing = new Set<string>();
   private isOver = false;
   /** The position at which the reader has caught up; null if that isn't being checked. */
@@ -199,7 +201,14 @@ export class ChangeFollower {
           `TOOOLD revision ${from} ${why}: read the keys again and continue FROM ${next}`,
         );
       if (isOther) throw tooOld('belongs to another cluster');
-      if (isCurrent && from > next) throw tooOld("is in this cluster's future");
+      if (from > next) {
+        // Without that read, the other nodes get one round to show that this one only lags.
+        if (isCurrent || this.refusing.has(line.node.name))
+          throw tooOld("is in this cluster's future");
+        this.refusing.add(line.node.name);
+        line.close(BEHIND);
+        throw new NodeGone(BEHIND);
+      }
     }
     origin.clusterId ??= clusterId;
   }
@@ -224,7 +233,7 @@ export class ChangeFollower {
     if (errorCode(text) === 'TOOOLD') throw new TooOldError(text);
     line.close(text);
     if (NOT_APPLIED_CODES.has(errorCode(text))) return;
-    // A node that has just started may not know the cluster's feature level yet, so the others are tried.
+    // A node that has just started may not have the user's latest rules yet, so the others are tried.
     this.refusing.add(line.node.name);
     const reachable = this.host.nodes.all.filter(
       (node) => node.wasReached || node.errorCode === null,

@@ -17,6 +17,16 @@ import {
   type PositionOrigin,
   replyOf,
 } from './changes.ts';
+import { ANY, limitArguments } from './context/argument-counts.ts';
+import { argumentOf, listOf } from './context/arguments.ts';
+import {
+  CHANGES_OPTIONS,
+  COMMAND_OPTIONS,
+  commandOf,
+  STALE_OPTIONS,
+  TRANSACTION_OPTIONS,
+} from './context/command-checks.ts';
+import { checkedOptions } from './context/option-check.ts';
 import { ReplyError, UnavailableError, UsageError } from './errors.ts';
 import { Line } from './nodes/line.ts';
 import { Nodes } from './nodes/nodes.ts';
@@ -34,7 +44,7 @@ import {
 } from './requests/checks.ts';
 import { keysOf } from './requests/keys.ts';
 import { type CommandKind, kindOf } from './requests/known-commands.ts';
-import { Read, ReadLevels } from './requests/read.ts';
+import { Read } from './requests/read.ts';
 import {
   repliesOf,
   type TransactionOptions,
@@ -79,7 +89,6 @@ export class Client {
   /** What the client knows about its cluster, for the rest of this library. @internal */
   readonly nodes: Nodes;
   private readonly sessions: Sessions | null;
-  private readonly levels: ReadLevels;
   private readonly reads: ReadLevel | undefined;
   private readonly deadlineMs: number;
   private readonly attemptMs: number;
@@ -117,7 +126,6 @@ export class Client {
     this.detailedErrors = options.detailedErrors ?? false;
     const warn = (message: string) => this.warn(message);
     this.sessions = options.exactlyOnce === true ? new Sessions(transport.clock, warn) : null;
-    this.levels = new ReadLevels(transport.clock);
     this.reads = checkedLevel(options.reads);
     const usual = (kind: CommandKind) => this.optionsFor(kind, null, this.deadlineMs);
     this.usual = {
@@ -140,7 +148,8 @@ export class Client {
    * signal, if it was aborted and nothing can have been applied
    */
   async command(args: readonly Argument[], options: CommandOptions = {}): Promise<RespValue> {
-    return (await this.ask([...args], options)).take().value;
+    const checked = checkedOptions('command', options, COMMAND_OPTIONS);
+    return (await this.ask(commandOf(args), checked)).take().value;
   }
 
   /**
@@ -155,7 +164,8 @@ export class Client {
     args: readonly Argument[],
     options: Omit<CommandOptions, 'reads'> = {},
   ): Promise<StaleReply> {
-    const answer = await this.ask([...args], { ...options, reads: 'stale' });
+    const checked = checkedOptions('readStale', options, STALE_OPTIONS);
+    const answer = await this.ask(commandOf(args), { ...checked, reads: 'stale' });
     const { value, ageMs = 0 } = answer.take();
     return { value, ageMs };
   }
@@ -175,7 +185,9 @@ export class Client {
     commands: readonly (readonly Argument[])[],
     options: TransactionOptions = {},
   ): Promise<readonly RespValue[] | null> {
-    return repliesOf(await this.command(transactionRequest(commands, options.guards), options));
+    const { guards, ...others } = checkedOptions('transaction', options, TRANSACTION_OPTIONS);
+    const request = transactionRequest(listOf(commands, 'the commands').map(commandOf), guards);
+    return repliesOf(await this.command(request, others));
   }
 
   /** Reads a key with its revision, for the guards of `transaction`. Throws as `command` does. */
@@ -190,25 +202,26 @@ export class Client {
    *     for await (const { event, key, value } of dkvs.changes('config:')) …
    *
    * @throws TooOldError if the cluster no longer has all changes since `from`, or was replaced;
-   * ReplyError if it has no CHANGES; without `from`, what `nextRevision` throws
+   * ReplyError if it refuses CHANGES; without `from`, what `nextRevision` throws
    */
   changes(prefix: Argument, options: ChangesOptions = {}): AsyncGenerator<Change, void, undefined> {
     // The prefix is copied now, because a generator doesn't run until its first value is requested.
-    return this.follow(copied(prefix), options, { clusterId: null });
+    const given = argumentOf(prefix, 'the prefix');
+    const checked = checkedOptions('changes', options, CHANGES_OPTIONS);
+    return this.follow(given, checked, { clusterId: null });
   }
 
-  /** @deprecated Internal: the origin of a revision that the cluster has just returned. */
+  /** The origin of a revision that the cluster has just returned. @internal */
   origin(): PositionOrigin {
     return { clusterId: this.nodes.clusterId };
   }
 
-  /** @deprecated Internal: use `changes`. */
+  /** `changes` for the rest of this library. @internal */
   async *follow(
     prefix: Argument,
     options: FollowOptions,
     origin: PositionOrigin,
   ): AsyncGenerator<Change, void, undefined> {
-    checkedSignal(options.signal);
     if (this.closed) throw new UnavailableError('the client is closed');
     const transport = inBackground(this.transport);
     const host = { transport, nodes: this.nodes, origin, start: () => this.nextRevision() };
@@ -235,7 +248,8 @@ export class Client {
     args: readonly Argument[],
     options: CommandOptions = {},
   ): Promise<RespValue> {
-    return (await this.ask([...args], options, node)).take().value;
+    const checked = checkedOptions('commandTo', options, COMMAND_OPTIONS);
+    return (await this.ask(commandOf(args), checked, addressOf(node))).take().value;
   }
 
   /** The JSON that the node returns for STATUS. Throws as `command` does. */
@@ -398,7 +412,7 @@ export class Client {
     const request = isOnce
       ? new Write(sessions, own)
       : hasLevel
-        ? new Read(this.levels, level, own, isPoll)
+        ? new Read(level, own, isPoll)
         : encodeRequest(args);
     if (hasPriority)
       return this.calls.search(request, { ...options, hasPriority }, deadlineAtMs, recipient, null);
@@ -424,6 +438,27 @@ export class Client {
     };
   }
 }
+
+limitArguments('client', Client.prototype, {
+  command: 2,
+  readStale: 2,
+  transaction: 2,
+  getWithRevision: 2,
+  changes: 2,
+  nextRevision: 1,
+  commandTo: 3,
+  statusOf: 2,
+  close: 0,
+  warn: ANY,
+  origin: ANY,
+  follow: ANY,
+  submit: ANY,
+  lineTo: ANY,
+  pendingOn: ANY,
+  endWaits: ANY,
+  ask: ANY,
+  answered: ANY,
+});
 
 /** The memory that a pending command uses besides its arguments. */
 const PENDING_BYTES = 1024;

@@ -74,18 +74,6 @@ export function databaseNumber(given: unknown): number {
   throw new UsageError(`the database must be a number from 0 to ${DATABASES - 1}, not ${given}`);
 }
 
-/** Checks the option `database`. A name instead of a number is ignored, because programs may pass objects
- *  with the settings of other libraries. @throws UsageError */
-export function databaseInOptions(
-  given: unknown,
-  warn: (message: string) => void,
-): number | undefined {
-  if (given === undefined || given === null) return undefined;
-  if (typeof given === 'number' || /^-?\d+$/.test(String(given))) return databaseNumber(given);
-  warn('connect ignores the option database, because it is not a number.');
-  return undefined;
-}
-
 /** What remains of a URL that was cut off before its @ looks like a node with a wrong port. */
 const mayBeLogin = (node: string): boolean => /^[^[]*:/.test(node) && parseAddress(node) === null;
 

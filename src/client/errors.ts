@@ -89,6 +89,8 @@ export class UsageError extends DkvsError {
   declare readonly revision?: number;
   /** For an invalid value in a feed of changes: pass this as `from` to continue after it. */
   declare readonly next?: number;
+  /** For a listed key, a change or a message that isn't UTF-8: its bytes. */
+  declare readonly bytes?: Uint8Array;
 }
 
 /** An increment was **applied**, but a JavaScript number can't hold its sum. Don't retry it. */
@@ -125,7 +127,8 @@ export class LockedError extends UnavailableError {
   override readonly name = 'LockedError';
 }
 
-/** The reason of the signal of a lock that this process no longer holds. */
+/** The reason of the signal of a lock that this process no longer holds. From `withLock`, its `outcome` is
+ *  `unknown`, because the function has run. */
 export class LockLostError extends Error {
   override readonly name = 'LockLostError';
   readonly code = 'LOCK_LOST';

@@ -20,8 +20,8 @@ export interface ClientOptions {
   readonly attemptMs?: number;
   /**
    * Sends writes in a session, so that they can be retried safely: a write during a failover ends with
-   * its result, not with `UnknownOutcomeError`. Clusters that don't support it get plain writes. Off by
-   * default, because it costs a busy client and its cluster some speed.
+   * its result, not with `UnknownOutcomeError`. Off by default, because it costs a busy client and its
+   * cluster some speed.
    */
   readonly exactlyOnce?: boolean;
   /**
@@ -30,8 +30,6 @@ export interface ClientOptions {
    * - `log`: by the leader, through the log. Linearizable.
    * - `index`: by any node, without a log entry. Linearizable, too.
    * - `stale`: by any node, at once, from a state that may be old.
-   *
-   * Clusters that don't know these levels answer all reads through the log.
    */
   readonly reads?: ReadLevel | undefined;
   /** How many commands may be pending. Further ones fail with `UnavailableError`. Default: 65,536. */
@@ -76,6 +74,8 @@ export interface OwnCommandOptions extends CommandOptions {
   /** Marks the periodic read of a client that waits for a lock. It goes to the leader, which is the first
    *  to know of a release. */
   readonly isPoll?: boolean;
+  /** Marks a command that takes or releases a lock, so that no release waits for it. */
+  readonly isOfLock?: boolean;
   /** Marks a command of a wait for a lock that has no time limit, so that no missing reply ends it. */
   readonly isPersistent?: boolean;
   /** Called with the command's call when it has begun, and with null when it has ended. */

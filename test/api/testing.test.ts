@@ -210,7 +210,7 @@ describe('a cluster for tests', () => {
     const handOver = async (seed: number, steps: number) => {
       await using cluster = await testCluster({ seed });
       const [first, second] = [cluster.connect(), cluster.connect()];
-      const { clock } = second.map('');
+      const { clock } = second['client'].transport;
       const ledAtMs: number[] = [];
       for (const db of [first, second]) {
         db.elect('e', { ttl: '3s' }, () => void ledAtMs.push(clock.now()));

@@ -124,12 +124,7 @@ describe('changes', () => {
     ['end if their position is in the future', 'a', 5, 6],
     ['go on at a node that only lags', 'a', 10, null],
     ['wait at a leaderless node of another cluster', 'b', '-CLUSTERDOWN no leader', null],
-    [
-      'wait if the user may not prove that their position is in the future',
-      'a',
-      '-NOPERM no',
-      null,
-    ],
+    ['end if it is in the future for a user without SCAN', 'a', '-NOPERM no', 4],
   ] as const) {
     it(what, async () => {
       const cluster = new FakeCluster();

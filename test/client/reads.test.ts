@@ -8,7 +8,6 @@ import { FakeCluster, follows, leads, type Script, silence } from './fake-cluste
 
 const NODES = ['127.0.0.1:1', '127.0.0.1:2', '127.0.0.1:3'];
 const GET = ['GET', 'k'];
-const UNKNOWN = "-ERR unknown command 'READS', with args beginning with: 'index' 'GET' 'k' \r\n";
 
 /** A node that answers reads of every level from its own state. */
 const reads =
@@ -18,12 +17,6 @@ const reads =
     const reply = `$${value.length}\r\n${value}\r\n`;
     return args[1] === 'stale' ? `*2\r\n${reply}:12\r\n` : reply;
   };
-
-/** A node of a build without READS. */
-const old =
-  (other: Script): Script =>
-  (args, time) =>
-    args[0] === 'READS' ? UNKNOWN : other(args, time);
 
 const textOf = (value: RespValue) => (value.kind === 'bulk' ? byteString(value.bytes) : value.kind);
 
@@ -127,7 +120,7 @@ describe('reads that any node can answer', () => {
     assert.ok(reader.cluster.now() - started < 1300);
   });
 
-  it('follow a redirect: during an upgrade, only the leader answers them', async () => {
+  it('follow a redirect', async () => {
     const reader = new Reader();
     await reader.several(4);
     const [, two, three] = reader.nodes;
@@ -177,35 +170,6 @@ describe('a stale read', () => {
     const reader = new Reader({});
     for (const node of reader.nodes) node.script = () => '-WRONGTYPE no\r\n';
     assert.ok((await reader.get(stale)) instanceof ReplyError);
-  });
-});
-
-describe('a cluster that does not know READS', () => {
-  it('answers every read through the log, and is rarely asked again', async () => {
-    const reader = new Reader();
-    const [one, two, three] = reader.nodes;
-    one.script = old(leads);
-    two.script = old(follows(1));
-    three.script = old(follows(1));
-    assert.deepEqual(await reader.several(20), Array(20).fill('v'));
-    const asked = reader.nodes.flatMap(({ received }) =>
-      received.filter((text) => text.startsWith('READS')),
-    );
-    assert.equal(asked.length, 1);
-    const { ageMs } = (await reader.get((client) => client.readStale(GET))) as StaleReply;
-    assert.equal(ageMs, 0, 'it is the present state');
-  });
-
-  it('is asked again after the upgrade', async () => {
-    const reader = new Reader();
-    const scripts = reader.nodes.map(({ script }) => script);
-    for (const node of reader.nodes) node.script = old(leads);
-    await reader.get();
-    reader.nodes.forEach((node, i) => {
-      node.script = scripts[i]!;
-    });
-    await reader.cluster.run(11_000);
-    assert.notEqual(await reader.get(), 'v');
   });
 });
 

@@ -130,10 +130,10 @@ describe('a write with a session', () => {
     assert.deepEqual(numbers.filter(Boolean), expected);
   });
 
-  it('is plain, and never retried, if the cluster has no sessions', async () => {
+  it('is plain, and never retried, if the cluster refuses sessions', async () => {
     const cluster = new FakeCluster();
     const without: Script = ([name]) =>
-      name === 'ONCE' ? lines("-ERR unknown command 'ONCE', with args") : reset;
+      name === 'ONCE' ? lines('-NOPERM no permission for ONCE') : reset;
     const nodes = [1, 2, 3].map((port) => cluster.node(port, without));
     const incr = start(cluster)('INCR', 'n');
     await cluster.run(3000);
@@ -145,12 +145,12 @@ describe('a write with a session', () => {
     );
   });
 
-  it('is possible soon after a new cluster supports it', async () => {
+  it('is possible soon after the cluster has allowed it', async () => {
     const cluster = new FakeCluster();
     const counter = new Counter();
     const node = cluster.node(1, (args, time) =>
       args[0] === 'ONCE' && time < 500
-        ? lines('-ERR ONCE needs feature level 2: start n2, n3')
+        ? lines('-NOPERM no permission for ONCE')
         : counter.answer(args, time),
     );
     const run = start(cluster);

@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
-import { errorCode } from '../../protocol/errors.ts';
 import type { Address } from '../address.ts';
 import type { Outcome, Recipient } from '../outcome.ts';
 import type { BlockingRequest } from '../requests/blocking.ts';
@@ -10,8 +9,6 @@ import type { CallOptions } from './call-plan.ts';
 import type { Calls } from './calls.ts';
 import type { WaitingLines } from './waiting-lines.ts';
 
-/** How long pops go without a session after a node has refused ONCE WAIT. An upgrade takes minutes. */
-const ASK_AGAIN_MS = 10_000;
 /** The pause after a node has announced an element that wasn't there. It may announce it again. */
 const MISS_MS = 10;
 /** How often an aborted pop checks whether its attempt was refused, and needn't be retried. */
@@ -32,15 +29,13 @@ interface BlockingOptions extends CallOptions {
  * wait, so it takes effect once, and its outcome is settled before anything follows. A *wait* is ONCE
  * WAIT on a line. It takes nothing, so it can be given up and retried at any time.
  *
- * Without a session, and below feature level 9, the command itself waits on the line.
+ * Without a session, the command itself waits on the line.
  */
 export class BlockingCalls {
   readonly clock: Clock;
   readonly calls: Calls;
   readonly lines: WaitingLines;
   readonly pending = new Set<BlockingCall>();
-  /** Until this time, the cluster is taken not to know ONCE WAIT. */
-  unsupportedUntilMs = Number.NEGATIVE_INFINITY;
   private readonly sessions: Sessions | null;
 
   constructor(clock: Clock, calls: Calls, lines: WaitingLines, sessions: Sessions | null) {
@@ -56,8 +51,7 @@ export class BlockingCalls {
     const call = new BlockingCall(this, request, options, recipient);
     const isPop = !options.isRead && options.route === 'leader';
     this.pending.add(call);
-    if (isPop && sessions !== null && this.clock.now() >= this.unsupportedUntilMs)
-      call.attempt(sessions);
+    if (isPop && sessions !== null) call.attempt(sessions);
     else call.sendAsGiven();
     return call;
   }
@@ -158,10 +152,7 @@ class BlockingCall implements PendingCall {
     const ownDeadlineAtMs = all.clock.now() + wait.waitMs + options.deadlineMs;
     const deadlineAtMs = options.isWakeUp ? ownDeadlineAtMs : this.deadlineAtMs;
     this.step = all.lines.begin(wait, options, deadlineAtMs, (outcome) => {
-      if (outcome.kind === 'refused' && errorCode(outcome.text) === 'ERR') {
-        all.unsupportedUntilMs = all.clock.now() + ASK_AGAIN_MS;
-        this.sendAsGiven();
-      } else if (outcome.kind === 'unavailable' && outcome.reason === ABORTED) {
+      if (outcome.kind === 'unavailable' && outcome.reason === ABORTED) {
         this.end(ABORTED_WAIT);
       } else if (outcome.kind !== 'reply' || outcome.value.kind !== 'integer') this.end(outcome);
       else if (Number(outcome.value.value) === 0) this.wait(sessions, nothing);

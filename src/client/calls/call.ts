@@ -371,8 +371,7 @@ export class Call {
   private answer(one: Try, value: RespValue): void {
     const { request } = this.plan;
     this.search.answered(one);
-    if (request instanceof Read && request.mustRepeat(value)) this.askAnew();
-    else if (value.kind !== 'error') {
+    if (value.kind !== 'error') {
       this.finish({
         kind: 'reply',
         ...(request instanceof Read ? request.resultOf(value) : { value }),

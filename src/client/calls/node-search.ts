@@ -147,7 +147,7 @@ export class NodeSearch {
       return 'next';
     }
     this.scouted.delete(node);
-    // The node can't answer reads of this level, as during an upgrade.
+    // The node can't answer reads of this level.
     if (this.isForAnyNode) node.avoid();
     const leader = nodes.leaderIn(reply, node);
     if (leader === null) return 'pause';

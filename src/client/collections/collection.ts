@@ -1,7 +1,10 @@
-import { checkRecord, textKeyOf } from '../context/arguments.ts';
+import { textKeyOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
+import { storedText } from '../context/codec.ts';
 import { JsonValues } from '../context/json-values.ts';
-import type { OptionCheck, OptionRules } from '../context/option-check.ts';
+import type { OptionRules } from '../context/option-check.ts';
+import { checkedOptions } from '../context/option-check.ts';
+import { plainReply } from '../context/plain-reply.ts';
 import { type Schema, schemaOf } from '../context/schema.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
@@ -30,26 +33,26 @@ export class Collection {
   /** The collection's key, for `db.delete` and `db.expire`. */
   readonly key: string;
   protected readonly read: Read;
-  protected readonly options: OptionCheck;
 
   /** @param source a transaction, or the client itself */
   constructor(source: Caller | TransactionRun, key: string) {
     const own = textKeyOf(key, 'the key');
     this.key = own;
-    this.options = ('query' in source ? source.caller : source).options;
-    this.read = (command) =>
-      'query' in source ? source.query(own, command) : source.call(command);
+    this.read = async <R>(command: readonly Argument[]) => {
+      const reply = await ('query' in source
+        ? source.query(own, command)
+        : source.command(command));
+      return plainReply(reply, (bytes) => storedText(bytes, own, 'an element')) as R;
+    };
   }
 }
 
 export function jsonValuesOf<T>(
-  caller: Caller,
   method: string,
   key: string,
   options: CollectionOptions<T>,
 ): JsonValues<T> {
-  checkRecord(options, 'the options');
-  return new JsonValues(caller, key, caller.options.check(method, options, OPTIONS).schema);
+  return new JsonValues(key, checkedOptions(method, options, OPTIONS).schema);
 }
 
 /** Reads the pages of an iteration. If the values are too long for one reply, it makes them smaller. */

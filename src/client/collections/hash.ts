@@ -1,3 +1,4 @@
+import { ANY, limitArguments } from '../context/argument-counts.ts';
 import { listOf, type Pairs, pairsOf, textOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { amountOf, sumIn } from '../context/exact-numbers.ts';
@@ -38,13 +39,12 @@ class HashReads<T> extends Collection {
   }
 
   /** How many fields there are. */
-  size(): Promise<number> {
-    return this.read(['HLEN', this.key]);
+  async size(): Promise<number> {
+    return await this.read(['HLEN', this.key]);
   }
 
   /** Iterates over all fields and values, in no particular order. It reads pages, not a snapshot. */
-  async *entries(...extra: []): AsyncGenerator<[string, T], void, undefined> {
-    this.options.checkNone('entries', extra);
+  async *entries(): AsyncGenerator<[string, T], void, undefined> {
     for await (const page of scanned(this.read, 'HSCAN', this.key)) {
       for (let at = 0; at < page.length; at += 2) {
         yield [page[at]!, await this.json.decode(page[at + 1]!)];
@@ -73,6 +73,8 @@ class HashReads<T> extends Collection {
   }
 }
 
+limitArguments('hash', HashReads.prototype, { get: 1, getMany: 1, has: 1, size: 0, entries: 0 });
+
 /** Fields with JSON values, in one key. */
 export class Hash<T, Input = never> extends HashReads<T> {
   private readonly caller: Caller;
@@ -83,21 +85,18 @@ export class Hash<T, Input = never> extends HashReads<T> {
   }
 
   /** Sets a field. @returns whether it is new */
-  async set(field: string, value: T | Input, ...extra: []): Promise<boolean> {
-    this.options.checkNone('set', extra);
+  async set(field: string, value: T | Input): Promise<boolean> {
     return (await this.caller.write(this.setting([[field, value]]))) === 1;
   }
 
   /** Sets several fields in one step. @returns how many are new */
-  async setMany(values: Pairs<T | Input>, ...extra: []): Promise<number> {
-    this.options.checkNone('setMany', extra);
+  async setMany(values: Pairs<T | Input>): Promise<number> {
     const entries = pairsOf(values, 'the fields');
     return entries.length === 0 ? 0 : await this.caller.write(this.setting(entries));
   }
 
   /** Adds to a number; a missing field counts as 0. The schema isn't applied. @returns the sum */
-  async increment(field: string, by = 1, ...extra: []): Promise<number> {
-    this.options.checkNone('increment', extra);
+  async increment(field: string, by = 1): Promise<number> {
     return sumIn(await this.caller.ask(this.adding(field, by).command));
   }
 
@@ -106,11 +105,19 @@ export class Hash<T, Input = never> extends HashReads<T> {
     return fields.length === 0 ? 0 : await this.caller.write(this.deleting(fields));
   }
 
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun): HashInTransaction<T, Input> {
     return new HashInTransaction(run, this.key, this.json);
   }
 }
+
+limitArguments<Hash<unknown>, HashReads<unknown>>('hash', Hash.prototype, {
+  set: 2,
+  setMany: 1,
+  increment: 2,
+  delete: ANY,
+  viewIn: ANY,
+});
 
 /** A hash within a transaction. Read a field before you write it. */
 export class HashInTransaction<T, Input = never> extends HashReads<T> {
@@ -122,21 +129,18 @@ export class HashInTransaction<T, Input = never> extends HashReads<T> {
   }
 
   /** Sets a field when the transaction commits. */
-  set(field: string, value: T | Input, ...extra: []): void {
-    this.options.checkNone('set', extra);
+  set(field: string, value: T | Input): void {
     this.run.writeChecked(this.setting([[field, value]]));
   }
 
   /** Sets several fields when the transaction commits. */
-  setMany(values: Pairs<T | Input>, ...extra: []): void {
-    this.options.checkNone('setMany', extra);
+  setMany(values: Pairs<T | Input>): void {
     const entries = pairsOf(values, 'the fields');
     if (entries.length > 0) this.run.writeChecked(this.setting(entries));
   }
 
   /** Adds to the number in a field when the transaction commits. */
-  increment(field: string, by = 1, ...extra: []): void {
-    this.options.checkNone('increment', extra);
+  increment(field: string, by = 1): void {
     this.run.writeChecked(this.adding(field, by));
   }
 
@@ -145,3 +149,9 @@ export class HashInTransaction<T, Input = never> extends HashReads<T> {
     if (fields.length > 0) this.run.writeChecked(this.deleting(fields));
   }
 }
+
+limitArguments<HashInTransaction<unknown>, HashReads<unknown>>(
+  'hash',
+  HashInTransaction.prototype,
+  { set: 2, setMany: 1, increment: 2, delete: ANY },
+);

@@ -1,3 +1,4 @@
+import { ANY, limitArguments } from '../context/argument-counts.ts';
 import { bytesIn, type Caller } from '../context/caller.ts';
 import type { JsonValues, Write } from '../context/json-values.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
@@ -28,13 +29,12 @@ class ListReads<T> extends Collection {
   }
 
   /** How many values there are. */
-  size(): Promise<number> {
-    return this.read(['LLEN', this.key]);
+  async size(): Promise<number> {
+    return await this.read(['LLEN', this.key]);
   }
 
   /** Iterates from first to last. It reads pages by index, so a change at the front shifts the rest. */
-  async *values(...extra: []): AsyncGenerator<T, void, undefined> {
-    this.options.checkNone('values', extra);
+  async *values(): AsyncGenerator<T, void, undefined> {
     const pager = new Pager();
     for (let at = 0; ; at += pager.size) {
       const texts = await pager.read((size) =>
@@ -55,6 +55,8 @@ class ListReads<T> extends Collection {
     return { command: ['LTRIM', this.key, ...rangeOf(start, end)] };
   }
 }
+
+limitArguments('list', ListReads.prototype, { at: 1, slice: 2, size: 0, values: 0 });
 
 /** Converts the arguments of `slice` to those of LRANGE, whose end is included. */
 function rangeOf(start: number, end: number | undefined): readonly string[] {
@@ -87,14 +89,12 @@ export class List<T, Input = never> extends ListReads<T> {
   }
 
   /** Removes the last value. @returns null if there is none @throws RemovedValueError */
-  async pop(...extra: []): Promise<T | null> {
-    this.options.checkNone('pop', extra);
+  async pop(): Promise<T | null> {
     return await this.json.decodeRemoved(bytesIn(await this.caller.ask(['RPOP', this.key])));
   }
 
   /** Removes the first value. @returns null if there is none @throws RemovedValueError */
-  async shift(...extra: []): Promise<T | null> {
-    this.options.checkNone('shift', extra);
+  async shift(): Promise<T | null> {
     return await this.json.decodeRemoved(bytesIn(await this.caller.ask(['LPOP', this.key])));
   }
 
@@ -103,11 +103,20 @@ export class List<T, Input = never> extends ListReads<T> {
     await this.caller.write(this.trimming(start, end));
   }
 
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun): ListInTransaction<T, Input> {
     return new ListInTransaction(run, this.key, this.json);
   }
 }
+
+limitArguments<List<unknown>, ListReads<unknown>>('list', List.prototype, {
+  push: ANY,
+  unshift: ANY,
+  pop: 0,
+  shift: 0,
+  trim: 2,
+  viewIn: ANY,
+});
 
 /** A list within a transaction. Read it before you write it. */
 export class ListInTransaction<T, Input = never> extends ListReads<T> {
@@ -133,3 +142,9 @@ export class ListInTransaction<T, Input = never> extends ListReads<T> {
     this.run.writeChecked(this.trimming(start, end));
   }
 }
+
+limitArguments<ListInTransaction<unknown>, ListReads<unknown>>(
+  'list',
+  ListInTransaction.prototype,
+  { push: ANY, unshift: ANY, trim: 2 },
+);

@@ -1,3 +1,4 @@
+import { ANY, limitArguments } from '../context/argument-counts.ts';
 import { textOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
@@ -13,13 +14,12 @@ class SetReads<M extends string> extends Collection {
   }
 
   /** How many members there are. */
-  size(): Promise<number> {
-    return this.read(['SCARD', this.key]);
+  async size(): Promise<number> {
+    return await this.read(['SCARD', this.key]);
   }
 
   /** Iterates over all members, in no particular order. It reads pages, not a snapshot. */
-  async *values(...extra: []): AsyncGenerator<M, void, undefined> {
-    this.options.checkNone('values', extra);
+  async *values(): AsyncGenerator<M, void, undefined> {
     for await (const page of scanned(this.read, 'SSCAN', this.key)) yield* page as M[];
   }
 
@@ -27,6 +27,8 @@ class SetReads<M extends string> extends Collection {
     return { command: [name, this.key, ...members.map(memberOf)] };
   }
 }
+
+limitArguments('set', SetReads.prototype, { has: 1, size: 0, values: 0 });
 
 /** Distinct texts, in one key. */
 export class SetOf<M extends string = string> extends SetReads<M> {
@@ -47,11 +49,17 @@ export class SetOf<M extends string = string> extends SetReads<M> {
     return members.length === 0 ? 0 : await this.caller.write(this.changing('SREM', members));
   }
 
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun): SetInTransaction<M> {
     return new SetInTransaction(run, this.key);
   }
 }
+
+limitArguments<SetOf<string>, SetReads<string>>('set', SetOf.prototype, {
+  add: ANY,
+  delete: ANY,
+  viewIn: ANY,
+});
 
 /** A set within a transaction. Read a member before you write it. */
 export class SetInTransaction<M extends string = string> extends SetReads<M> {
@@ -72,3 +80,8 @@ export class SetInTransaction<M extends string = string> extends SetReads<M> {
     if (members.length > 0) this.run.writeChecked(this.changing('SREM', members));
   }
 }
+
+limitArguments<SetInTransaction<string>, SetReads<string>>('set', SetInTransaction.prototype, {
+  add: ANY,
+  delete: ANY,
+});

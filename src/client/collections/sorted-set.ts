@@ -1,7 +1,8 @@
-import { checkRecord } from '../context/arguments.ts';
+import { ANY, limitArguments } from '../context/argument-counts.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
 import type { OptionRules, Rule } from '../context/option-check.ts';
+import { checkedOptions } from '../context/option-check.ts';
 import { UsageError } from '../errors.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { Collection, integerOf, numberOf } from './collection.ts';
@@ -30,15 +31,13 @@ class SortedSetReads<M extends string> extends Collection {
   }
 
   /** The members with the highest scores, the highest first. */
-  top(count: number, ...extra: []): Promise<Scored<M>[]> {
-    this.options.checkNone('top', extra);
-    return this.first('ZREVRANGE', count);
+  async top(count: number): Promise<Scored<M>[]> {
+    return await this.first('ZREVRANGE', count);
   }
 
   /** The members with the lowest scores, the lowest first. */
-  bottom(count: number, ...extra: []): Promise<Scored<M>[]> {
-    this.options.checkNone('bottom', extra);
-    return this.first('ZRANGE', count);
+  async bottom(count: number): Promise<Scored<M>[]> {
+    return await this.first('ZRANGE', count);
   }
 
   /** How many members there are, or how many have a score in the range. */
@@ -55,8 +54,7 @@ class SortedSetReads<M extends string> extends Collection {
   }
 
   private endsOf(method: string, range: ScoreRange): readonly [string, string] {
-    checkRecord(range, 'the range');
-    const { min = -Infinity, max = Infinity } = this.options.check(method, range, RANGE);
+    const { min = -Infinity, max = Infinity } = checkedOptions(method, range, RANGE);
     return [numberOf(min, 'min'), numberOf(max, 'max')];
   }
 
@@ -75,6 +73,15 @@ class SortedSetReads<M extends string> extends Collection {
   }
 }
 
+limitArguments('sortedSet', SortedSetReads.prototype, {
+  score: 1,
+  rank: 1,
+  top: 1,
+  bottom: 1,
+  size: 1,
+  entries: 1,
+});
+
 /** Distinct texts that are ordered by their scores, in one key. */
 export class SortedSet<M extends string = string> extends SortedSetReads<M> {
   private readonly caller: Caller;
@@ -85,14 +92,12 @@ export class SortedSet<M extends string = string> extends SortedSetReads<M> {
   }
 
   /** Adds a member, or changes its score. @returns whether it is new */
-  async set(member: M, score: number, ...extra: []): Promise<boolean> {
-    this.options.checkNone('set', extra);
+  async set(member: M, score: number): Promise<boolean> {
     return (await this.caller.write(this.scoring('ZADD', member, score))) === 1;
   }
 
   /** Adds to a score; a missing member counts as 0. @returns the new score */
-  async increment(member: M, by = 1, ...extra: []): Promise<number> {
-    this.options.checkNone('increment', extra);
+  async increment(member: M, by = 1): Promise<number> {
     return scoreIn(await this.caller.write(this.scoring('ZINCRBY', member, by)));
   }
 
@@ -101,11 +106,18 @@ export class SortedSet<M extends string = string> extends SortedSetReads<M> {
     return members.length === 0 ? 0 : await this.caller.write(this.deleting(members));
   }
 
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun): SortedSetInTransaction<M> {
     return new SortedSetInTransaction(run, this.key);
   }
 }
+
+limitArguments<SortedSet<string>, SortedSetReads<string>>('sortedSet', SortedSet.prototype, {
+  set: 2,
+  increment: 2,
+  delete: ANY,
+  viewIn: ANY,
+});
 
 /** A sorted set within a transaction. Read a member before you write it. */
 export class SortedSetInTransaction<M extends string = string> extends SortedSetReads<M> {
@@ -117,14 +129,12 @@ export class SortedSetInTransaction<M extends string = string> extends SortedSet
   }
 
   /** Sets a member's score when the transaction commits. */
-  set(member: M, score: number, ...extra: []): void {
-    this.options.checkNone('set', extra);
+  set(member: M, score: number): void {
     this.run.writeChecked(this.scoring('ZADD', member, score));
   }
 
   /** Adds to a member's score when the transaction commits. */
-  increment(member: M, by = 1, ...extra: []): void {
-    this.options.checkNone('increment', extra);
+  increment(member: M, by = 1): void {
     this.run.writeChecked(this.scoring('ZINCRBY', member, by));
   }
 
@@ -133,3 +143,9 @@ export class SortedSetInTransaction<M extends string = string> extends SortedSet
     if (members.length > 0) this.run.writeChecked(this.deleting(members));
   }
 }
+
+limitArguments<SortedSetInTransaction<string>, SortedSetReads<string>>(
+  'sortedSet',
+  SortedSetInTransaction.prototype,
+  { set: 2, increment: 2, delete: ANY },
+);

@@ -13,7 +13,12 @@ export type Plain = string | number | bigint | Uint8Array;
  * @throws UsageError
  */
 export function argumentOf(value: unknown, name: string): Argument {
-  if (typeof value === 'string') return value;
+  if (typeof value === 'string') {
+    if ((value as string & { isWellFormed(): boolean }).isWellFormed()) return value;
+    throw new UsageError(
+      `${name} has half of a surrogate pair, which UTF-8 can't hold: call its toWellFormed()`,
+    );
+  }
   // Bytes are copied with the constructor, because the `slice` method of a Buffer doesn't copy.
   if (value instanceof Uint8Array) return new Uint8Array(value);
   if (typeof value === 'bigint' || (typeof value === 'number' && Number.isFinite(value))) {
@@ -58,13 +63,8 @@ export function listOf<T>(value: readonly T[], name: string): readonly T[] {
 }
 
 /** Unlike a list, a Map or a promise, such an object has its contents in its properties. */
-const isRecord = (value: unknown): value is object =>
+export const isRecord = (value: unknown): value is object =>
   Object.prototype.toString.call(value) === '[object Object]';
-
-/** Checks that an argument is a plain object. @throws UsageError */
-export function checkRecord(value: unknown, name: string): void {
-  if (!isRecord(value)) throw new UsageError(`${name} must be a plain object, not ${shown(value)}`);
-}
 
 /** Names with values: an object, a Map, or any other iterable of pairs. @inline */
 export type Pairs<T> = Readonly<Record<string, T>> | Iterable<readonly [string, T]>;
@@ -87,60 +87,4 @@ export function checkFunction(value: unknown, name: string): void {
   if (typeof value !== 'function') {
     throw new UsageError(`${name} must be a function, not ${shown(value)}`);
   }
-}
-
-/** Maps the option names that other Redis clients use for `set` to this library's names. Using one is an
- *  error, because ignoring it could make a key live forever. */
-const OTHER_NAMES: Readonly<Record<string, string>> = {
-  ex: 'ttl',
-  px: 'ttl',
-  expiration: 'ttl',
-  ttl: 'ttl',
-  nx: 'ifAbsent',
-  keepttl: 'keepTtl',
-};
-
-/** The conditions of a write in other libraries, in lower case and without separators, each with this
- *  library's way. Ignoring one would overwrite what the program wants to keep. */
-const OTHER_CONDITIONS: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    ifAbsent:
-      'nx setnx ifabsent ifmissing ifnew ifnotexist ifnotexists onlyifabsent onlyifnew onlyifnotexists',
-    'ifRevision, or update of a map': 'xx ifexist ifexists ifpresent onlyifexists onlyifpresent',
-    'ifAbsent, ifValue or ifRevision':
-      'condition ifeq ifmatch ifnonematch ifrev ifrevision ifvalue',
-  }).flatMap(([ours, names]) => names.split(' ').map((name) => [name, ours] as const)),
-);
-
-/** The first of these options that turns on a condition by a name that isn't `known`; null if none. */
-export function otherConditionIn(
-  options: object,
-  known: object = {},
-): { readonly name: string; readonly ours: string } | null {
-  for (const [name, value] of Object.entries(options)) {
-    if (!value || Object.hasOwn(known, name)) continue;
-    const ours = OTHER_CONDITIONS.get(name.toLowerCase().replaceAll(/[-_]/g, ''));
-    if (ours !== undefined) return { name, ours };
-  }
-  return null;
-}
-
-/**
- * Checks an object of options.
- * @throws UsageError if it isn't an object, or has an option of another Redis client
- */
-export function checkOptions(options: object, known: object): void {
-  if (typeof options !== 'object' || options === null) {
-    throw new UsageError(
-      `the options must be an object such as { ttl: '30m' }, not ${shown(options)}`,
-    );
-  }
-  for (const name in options) {
-    const ours = OTHER_NAMES[name.toLowerCase()];
-    if (ours !== undefined && ours !== name) {
-      throw new UsageError(`there is no option ${name}: use ${ours}`);
-    }
-  }
-  const other = otherConditionIn(options, known);
-  if (other !== null) throw new UsageError(`there is no option ${other.name}: use ${other.ours}`);
 }

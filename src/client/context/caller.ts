@@ -8,6 +8,7 @@ import { ReplyError, UnavailableError, withOutcome } from '../errors.ts';
 import type { OwnCommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysOf } from '../requests/keys.ts';
+import { isPromptWrite } from '../requests/known-commands.ts';
 import { methodOf, sentBy } from '../requests/method-names.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
@@ -16,7 +17,7 @@ import { nameOf } from './arguments.ts';
 import type { Write } from './json-values.ts';
 import { KeyedMutex } from './keyed-mutex.ts';
 import { LatestValues } from './latest-values.ts';
-import { OptionCheck } from './option-check.ts';
+import { PendingWork } from './pending-work.ts';
 import { type PlainReply, plainReply } from './plain-reply.ts';
 import { Releases } from './releases.ts';
 import { isPromise } from './schema.ts';
@@ -66,14 +67,13 @@ export class Caller {
   /** The time limit of a call. */
   readonly timeoutMs: number;
   readonly activity: Activity = new Activity();
-  readonly options: OptionCheck;
   readonly timers: Timers;
   readonly releases: Releases;
   /** The updates and transactions that wait for each other. */
   readonly writers: KeyedMutex;
+  readonly work: PendingWork;
   readonly unsent: UnsentCalls;
   readonly latestValues: LatestValues;
-  private readonly warnedOf = new Set<string>();
   /** The prefix of the ids that this client creates; empty until the first id is needed. */
   private idPrefix = '';
   private ids = 0;
@@ -83,8 +83,8 @@ export class Caller {
     this.client = client;
     this.host = host;
     this.timeoutMs = timeoutMs;
-    this.options = new OptionCheck((message) => host.warn(message));
     this.timers = new Timers(client.transport, host);
+    this.work = new PendingWork(this.timers);
     this.releases = new Releases(this);
     this.writers = new KeyedMutex(this, UPDATE_MS_MAX);
     this.unsent = new UnsentCalls(this);
@@ -102,7 +102,7 @@ export class Caller {
    */
   ask(
     args: readonly Argument[],
-    options?: CommandOptions,
+    options?: OwnCommandOptions,
     check?: Promise<unknown>,
   ): Promise<Answer> {
     // `check` may reject before anything awaits it, which must not be an unhandled rejection.
@@ -116,6 +116,11 @@ export class Caller {
       : this.askInOrder(args, options, check);
     this.activity.begin('command');
     answer.then(this.answered, this.answered);
+    if (!options?.isOfLock && isPromptWrite(args)) {
+      // A call that is held back may be waiting for the schema of an earlier one.
+      if (isFree || !this.unsent.awaitsProgram) this.work.addWrite(answer);
+      else this.work.addTask(answer, () => this.unsent.awaitsProgram);
+    }
     return answer;
   }
 
@@ -151,7 +156,7 @@ export class Caller {
   }
 
   /** Sends one command, and returns its reply. */
-  async command(args: readonly Argument[], options?: CommandOptions): Promise<RespValue> {
+  async command(args: readonly Argument[], options?: OwnCommandOptions): Promise<RespValue> {
     return (await this.ask(args, options)).take().value;
   }
 
@@ -225,12 +230,6 @@ export class Caller {
     );
   }
 
-  /** Warns of a mistake in the program, once for each topic. */
-  warnOnce(topic: string, message: string): void {
-    if (!this.warnedOf.has(topic)) this.host.warn(message);
-    this.warnedOf.add(topic);
-  }
-
   /** Runs a call that also waits between its commands, and lets a simulated clock advance meanwhile. */
   async whileWaiting<T>(run: () => Promise<T>): Promise<T> {
     const { transport } = this.client;
@@ -294,22 +293,13 @@ export function listIn(answer: Answer): readonly RespValue[] {
   throw unexpected(answer.args, reply);
 }
 
-/**
- * Checks the replies to the commands of a transaction.
- * @param hasOtherWrites whether the other commands have written, although one has failed
- * @throws ReplyError for the first command that has failed
- */
+/** Checks the replies to the commands of a transaction. @throws ReplyError for the first failure */
 export function checkReplies(
   commands: readonly (readonly Argument[])[],
   replies: readonly RespValue[],
-  hasOtherWrites = false,
 ): void {
-  for (const [i, reply] of replies.entries()) {
-    if (reply.kind !== 'error') continue;
-    if (!hasOtherWrites) throw commandError(commands[i]!, reply.text, '');
-    const error = commandError(commands[i]!, reply.text, '; the rest of the transaction was done');
-    throw withOutcome('unknown', error);
-  }
+  for (const [i, reply] of replies.entries())
+    if (reply.kind === 'error') throw commandError(commands[i]!, reply.text, '');
 }
 
 /** The error of one command in a transaction. */

@@ -1,8 +1,10 @@
-import { RemovedValueError, UsageError, withKey } from '../errors.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
+import { RemovedValueError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { type Caller, errorFrom } from './caller.ts';
-import { asText } from './codec.ts';
-import { isPromise, parsed, type Schema, withWarning } from './schema.ts';
+import { errorFrom } from './caller.ts';
+import { storedText } from './codec.ts';
+import { jsonOf } from './json-text.ts';
+import { isPromise, parsed, type Schema } from './schema.ts';
 
 /** A command that may be sent only once an asynchronous schema has accepted its values. */
 export interface Write {
@@ -13,18 +15,15 @@ export interface Write {
 
 /** Converts between the values of a collection or queue and their JSON, and applies the schema. */
 export class JsonValues<T> {
-  private readonly caller: Caller;
   private readonly key: string;
   private readonly subject: string;
   private readonly schema: Schema<T> | undefined;
 
   /** @param subject names the owner of the values in the messages of errors */
-  constructor(caller: Caller, key: string, schema: Schema<T> | undefined, subject: string = key) {
-    this.caller = caller;
+  constructor(key: string, schema: Schema<T> | undefined, subject: string = key) {
     this.key = key;
     this.subject = subject;
-    const warn = (message: string) => caller.warnOnce(String(schema), `${subject}: ${message}`);
-    this.schema = withWarning(schema, warn);
+    this.schema = schema;
   }
 
   /**
@@ -42,9 +41,9 @@ export class JsonValues<T> {
   /** Decodes the reply of a command that has removed the value. @throws RemovedValueError */
   async decodeRemoved(bytes: Uint8Array | null): Promise<T | null> {
     if (bytes === null) return null;
-    const raw = asText.decode(bytes);
+    const raw = utf8Decode(bytes);
     try {
-      return await this.decode(raw);
+      return await this.decode(storedText(bytes, this.key));
     } catch (cause) {
       const message = `${errorFrom(cause).message} (the value was removed; see the field raw of this error)`;
       const fields = { key: this.key, raw, bytes: new Uint8Array(bytes) };
@@ -54,7 +53,7 @@ export class JsonValues<T> {
 
   /** A command that stores values. @throws UsageError if a read would reject one of them */
   write(values: readonly unknown[], commandFor: (texts: string[]) => readonly Argument[]): Write {
-    const texts = values.map((value) => checkedJsonOf(this.caller, value, this.key, this.subject));
+    const texts = values.map((value) => jsonOf(value, this.key, this.subject));
     const command = commandFor(texts);
     if (this.schema === undefined) return { command };
     const checks: Promise<T>[] = [];
@@ -68,39 +67,4 @@ export class JsonValues<T> {
     }
     return { command, check: checks.length === 0 ? undefined : Promise.all(checks) };
   }
-}
-
-/** Converts a value to JSON. @param subject names the value's owner in the error @throws UsageError */
-export function jsonOf(value: unknown, key: string, subject: string): string {
-  let reason = '';
-  try {
-    const text = JSON.stringify(value);
-    if (text !== undefined) return text;
-  } catch (error) {
-    reason = `: ${String(error)}`;
-  }
-  throw withKey(key, new UsageError(`the value of ${subject} can't be stored as JSON${reason}`));
-}
-
-/** `jsonOf` with a warning for a Map or a Set, whose entries JSON drops. */
-export function checkedJsonOf(
-  caller: Caller,
-  value: unknown,
-  key: string,
-  subject: string,
-): string {
-  const text = jsonOf(value, key, subject);
-  if (text.includes('{}') && hasEntries(value)) {
-    const problem =
-      'has a Map or a Set, which JSON stores as {}. Convert it to an object or an array.';
-    caller.warnOnce(problem, `the value of ${key} ${problem}`);
-  }
-  return text;
-}
-
-function hasEntries(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || 'toJSON' in value) return false;
-  return value instanceof Map || value instanceof Set
-    ? value.size > 0
-    : Object.values(value).some(hasEntries);
 }

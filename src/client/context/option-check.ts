@@ -1,17 +1,28 @@
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { UsageError } from '../errors.ts';
 import { shown } from '../shown.ts';
-import { checkFunction, otherConditionIn } from './arguments.ts';
+import { checkFunction, isRecord } from './arguments.ts';
+import { adviceOn, isComparison } from './other-names.ts';
 
 /*
- * Every method passes its options through `OptionCheck` before it does anything else, and then uses the
- * copy that it gets back. Its table has a rule for each option, or the compiler refuses it.
+ * Every option is known, or the call throws. Each method passes its options through `checkedOptions`
+ * before it does anything else, and then uses the copy that it gets back. Its table has a rule for each
+ * option, or the compiler refuses it. argument-counts.ts does the same for arguments.
  */
 
 /** Checks a value other than undefined. @returns the value to use @throws UsageError */
-export type Rule = (value: unknown, name: string) => unknown;
+export interface Rule {
+  (value: unknown, name: string): unknown;
+  readonly isCondition?: true;
+}
 
 export type OptionRules<Options> = { readonly [Name in keyof Options]-?: Rule };
+
+/** Marks the condition of a write. If it were dropped as undefined, the write would always happen. */
+export const condition = (rule: Rule): Rule =>
+  Object.assign((value: unknown, name: string) => rule(value, name), {
+    isCondition: true,
+  } as const);
 
 /** Lets null pass unchecked. Whether it means the default is up to the method. */
 export const orNull =
@@ -19,8 +30,14 @@ export const orNull =
   (value, name) =>
     value === null ? null : rule(value, name);
 
-/** The rule for an option that takes any value, such as a switch. */
+/** The rule for an option that takes any value, or that its method checks. */
 export const anyValue: Rule = (value) => value;
+
+/** The rule for a switch. Text such as 'false' would turn it on. */
+export const flag: Rule = (value, name) => {
+  if (typeof value === 'boolean') return value;
+  throw new UsageError(`${name} must be true or false, not ${shown(value)}`);
+};
 
 export const duration: Rule = orNull((value, name) => msOf(value as Duration, name));
 
@@ -38,65 +55,45 @@ export const revision: Rule = (value, name) => {
   throw new UsageError(`${name} must be a revision, not ${shown(value)}`);
 };
 
-/** Matches the names that other libraries have for a TTL, such as `expireIn` and `maxAge`. */
-const LIKE_TTL = /expir|ttl|max[-_]?age|lifetime|^[ep]x(at)?$/i;
-
-/** Checks the options of methods. An option that a method doesn't have only causes one warning, because
- *  programs may pass objects with extra properties. */
-export class OptionCheck {
-  private readonly warn: (message: string) => void;
-  private readonly warned = new Set<string>();
-
-  constructor(warn: (message: string) => void) {
-    this.warn = warn;
+/**
+ * Checks the options of a method. Undefined means that an option is not given, except for a condition.
+ * @returns a copy with the checked values of the given options
+ * @throws UsageError
+ */
+export function checkedOptions<Options extends object>(
+  method: string,
+  options: Options | undefined,
+  rules: NoInfer<OptionRules<Options>>,
+): Options {
+  const checked: Record<string, unknown> = {};
+  if (options === undefined) return checked as Options;
+  if (!isRecord(options as unknown)) {
+    throw new UsageError(
+      `the options of ${method} must be a plain object, not ${shown(options)}. ${helpWith(options, rules)}`,
+    );
   }
-
-  /** @returns a copy with the checked values of the known options @throws UsageError */
-  check<Options extends object>(
-    method: string,
-    options: Options,
-    rules: NoInfer<OptionRules<Options>>,
-  ): Options {
-    const checked: Record<string, unknown> = {};
-    if (typeof options !== 'object' || options === null) {
-      if (options) this.warnOnce(`${method} ignores its options, because they are not an object.`);
-      return checked as Options;
-    }
-    for (const [name, value] of Object.entries(options)) {
-      if (value === undefined || Object.hasOwn(rules, name)) continue;
-      const hint =
-        Object.hasOwn(rules, 'ttl') && LIKE_TTL.test(name)
-          ? " For an expiry, use ttl, as in { ttl: '30m' }."
-          : '';
-      this.warnOnce(
-        `${method} ignores the unknown option ${name}. Its options are ${Object.keys(rules).join(', ')}.${hint}`,
-      );
-    }
-    for (const name in rules) {
-      if (!(name in options)) continue;
-      const value = options[name as keyof Options];
-      checked[name] = value === undefined ? value : rules[name](value, name);
-    }
-    return checked as Options;
+  for (const name in options) {
+    if (Object.hasOwn(rules, name) || (options[name] === undefined && !isComparison(name)))
+      continue;
+    throw new UsageError(`${method} has no option ${name}. ${helpWith(name, rules)}`);
   }
-
-  /**
-   * For a method without options.
-   * @param extra what the program has passed after its parameters
-   * @throws UsageError if that asks for a conditional `set`
-   */
-  checkNone(method: string, extra: readonly unknown[]): void {
-    if (extra.every((value) => value === undefined)) return;
-    const other = method.startsWith('set') ? otherConditionIn(Object(extra[0])) : null;
-    if (other !== null)
-      throw new UsageError(
-        `${method} of a collection has no option ${other.name}: use a transaction`,
-      );
-    this.warnOnce(`${method} ignores an extra argument. It has no options.`);
+  for (const name in rules) {
+    const [rule, value] = [rules[name], options[name as keyof Options]];
+    if (value !== undefined) checked[name] = rule(value, name);
+    else if (rule.isCondition && name in options) throw withoutCondition(method, name, rules);
   }
+  return checked as Options;
+}
 
-  private warnOnce(message: string): void {
-    if (!this.warned.has(message)) this.warn(message);
-    this.warned.add(message);
-  }
+function helpWith(given: unknown, rules: object): string {
+  const names = Object.keys(rules);
+  return `${adviceOn(given, names)}Its options are: ${names.join(', ')}.`;
+}
+
+function withoutCondition(method: string, name: string, rules: object): UsageError {
+  const ifNew =
+    'ifAbsent' in rules && name !== 'ifAbsent' ? ' For a new key, use ifAbsent: true.' : '';
+  return new UsageError(
+    `the condition ${name} of ${method} is undefined.${ifNew} For no condition, leave ${name} out.`,
+  );
 }

@@ -4,11 +4,15 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { ReplyError } from '../errors.ts';
 
 /**
- * A reply as `db.call` returns it. An integer beyond 2^53 is a bigint. An error can only be in a list.
+ * A reply as `db.call` returns it. An integer beyond 2^53 is a bigint, and a string that isn't UTF-8
+ * is bytes. An error can only be in a list.
  */
-export type PlainReply = string | number | bigint | null | ReplyError | PlainReply[];
+export type PlainReply = string | Uint8Array | number | bigint | null | ReplyError | PlainReply[];
 
-export function plainReply(reply: RespValue): PlainReply {
+export function plainReply(
+  reply: RespValue,
+  decode: (bytes: Uint8Array) => string | Uint8Array = utf8Decode,
+): PlainReply {
   switch (reply.kind) {
     case 'simple':
       return reply.text;
@@ -16,7 +20,7 @@ export function plainReply(reply: RespValue): PlainReply {
       return new ReplyError(reply.text);
     case 'bulk':
     case 'verbatim':
-      return utf8Decode(reply.bytes);
+      return decode(reply.bytes);
     case 'integer':
     case 'double':
     case 'bigNumber':
@@ -28,9 +32,9 @@ export function plainReply(reply: RespValue): PlainReply {
     case 'array':
     case 'set':
     case 'push':
-      return reply.items.map(plainReply);
+      return reply.items.map((item) => plainReply(item, decode));
     case 'map':
-      return reply.entries.flat().map(plainReply);
+      return reply.entries.flat().map((item) => plainReply(item, decode));
     default:
       return unreachable(reply);
   }

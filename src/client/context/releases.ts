@@ -69,14 +69,23 @@ export class Releases {
   }
 
   /**
-   * Like `release`, but `afterChanges`. In an outage, they share one timeout.
-   * @param unprotected an earlier `pendingChanges`. The release waits only if a change was added since
+   * Like `release`, but after the work that may belong to the lock. In an outage, they share one timeout.
+   * @param unprotected `pendingChanges` when the lock was taken. Only later changes belong to the lock
+   * @param firstTask `PendingWork.nextTask` when the lock was taken
    */
-  releaseAfterChanges(key: Releasable, unprotected: Promise<void> | null): Promise<boolean> {
-    if (this.pendingChanges === unprotected) return this.release(key);
-    const { nowMs, unsent } = this.caller;
-    const release = () => this.release(key, unsent.timeLeftMs(nowMs));
-    return this.afterChanges()?.then(release) ?? release();
+  releaseAfterWork(
+    key: Releasable,
+    unprotected: Promise<void> | null,
+    firstTask: number,
+  ): Promise<boolean> {
+    const { caller } = this;
+    const changes = this.pendingChanges === unprotected ? null : this.afterChanges();
+    const work = caller.work.ended(firstTask);
+    if (changes === null && work === null) return this.release(key);
+    const { nowMs, unsent } = caller;
+    return caller
+      .whileWaiting(() => Promise.all([changes, work]))
+      .then(() => this.release(key, unsent.timeLeftMs(nowMs)));
   }
 
   /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */

@@ -1,6 +1,6 @@
 import { UsageError, withKey } from '../errors.ts';
 import { shown } from '../shown.ts';
-import { isRounded } from './exact-numbers.ts';
+import { valueIn } from './json-text.ts';
 
 /**
  * The part that this library needs of [Standard Schema](https://standardschema.dev), which Zod, Valibot,
@@ -18,8 +18,8 @@ type SchemaResult<T> =
 
 /**
  * A Standard Schema, such as one of Zod, or a function that returns the checked value or throws. Reads
- * return the function's result, so `(user) => user.age > 0` is a mistake: it causes a warning, and
- * `update` throws `UsageError`.
+ * return the function's result, so `(user) => user.age > 0` is a mistake: it causes a
+ * `UsageError`.
  */
 export type Schema<T> = StandardSchema<T> | ((value: unknown) => T);
 
@@ -71,22 +71,10 @@ export function parsed<T>(
   key: string,
   subject: string = key,
 ): T | Promise<T> {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw withKey(key, new UsageError(`${subject} has a value that isn't JSON`));
-  }
-  // A counter may have grown beyond 2^53. A number that JavaScript has written itself is always right.
-  if (typeof value === 'number' && isRounded(text, value) && isForeignInteger(text, value)) {
-    throw withKey(
-      key,
-      new UsageError(`${subject} has ${text}, which a JavaScript number can't hold`),
-    );
-  }
+  const value = valueIn(text, key, subject);
   if (schema === undefined) return value as T;
   // The schemas of ArkType are functions, too, but they return their errors.
-  if (!('~standard' in schema)) return schema(value);
+  if (!('~standard' in schema)) return returnedBy(schema, value, key, subject);
   const accepted = (result: SchemaResult<T>): T => {
     if (result.issues === undefined) return result.value;
     const messages = Array.from(result.issues, ({ message, path }) => `${placeIn(path)}${message}`);
@@ -102,67 +90,40 @@ function placeIn(path: unknown): string {
   return `${Array.from(path, (segment) => String(segment?.key ?? segment)).join('.')}: `;
 }
 
-const isForeignInteger = (text: string, value: number): boolean =>
-  /^-?\d+$/.test(text) && text !== String(value);
-
-/*
- * A schema function must return the value, but a common mistake is to pass one that only checks it: a
- * predicate returns a boolean, and an assertion nothing. From one result, that can't be told from a real
- * transformation such as `Boolean`. So reads and `set` only warn. `update` refuses, because it would
- * overwrite the data with something made from that result.
- */
-
-const RULE = 'A function as schema must return the value, or throw.';
-
-const isFunction = <T>(schema: Schema<T> | undefined): schema is (value: unknown) => T =>
-  typeof schema === 'function' && !('~standard' in schema);
-
-/** Whether the result looks like that of a predicate or an assertion, and not like the value. */
-const isVerdict = (value: unknown, result: unknown): boolean =>
-  result === undefined ? value !== null : typeof result === 'boolean' && typeof value !== 'boolean';
-
-/** Wraps a schema function so that it warns if it seems to only check the value instead of returning
- *  it. */
-export function withWarning<T>(
-  schema: Schema<T> | undefined,
-  warn: (message: string) => void,
-): Schema<T> | undefined {
-  if (!isFunction(schema)) return schema;
-  return (value) => {
-    const seen = (result: T): T => {
-      if (isVerdict(value, result))
-        warn(`the schema returned ${result}, which reads take as the value. ${RULE}`);
-      return result;
-    };
-    const result = schema(value);
-    return isPromise(result) ? (result.then(seen) as T) : seen(result);
-  };
-}
-
 /**
- * Checks that an update may use the schema's result for a stored text.
- * @throws UsageError if the schema seems to only check the value instead of returning it
+ * Applies a schema function. It must return the value, but a common mistake is to pass one that only
+ * checks it: a predicate returns a boolean, and an assertion nothing. A real conversion to boolean, such
+ * as `Boolean`, differs from a predicate in that it keeps true and false.
+ * @throws UsageError for such a mistake, or whatever the function throws
  */
-export async function checkUpdatable<T>(
-  schema: Schema<T> | undefined,
-  text: string,
-  result: T,
+function returnedBy<T>(
+  schema: (value: unknown) => T,
+  value: unknown,
   key: string,
-): Promise<void> {
-  if (!isFunction(schema) || (result !== undefined && typeof result !== 'boolean')) return;
-  if (!isVerdict(JSON.parse(text), result)) return;
-  if (result !== undefined && (await keepsBooleans(schema))) return;
-  throw withKey(
-    key,
-    new UsageError(`${key} was not updated: its schema returned ${result}. ${RULE}`),
-  );
+  subject: string,
+): T | Promise<T> {
+  const checked = (result: T): T | Promise<T> => {
+    const decide = (isValue: boolean): T => {
+      if (isValue) return result;
+      const rule = 'A function as schema must return the value, or throw.';
+      throw withKey(key, new UsageError(`${subject}: its schema returned ${result}. ${rule}`));
+    };
+    if (typeof result !== 'boolean' || typeof value === 'boolean')
+      return decide(result !== undefined || value === null);
+    const converts = keepsBooleans(schema);
+    return isPromise(converts) ? converts.then(decide) : decide(converts);
+  };
+  const result = schema(value);
+  return isPromise<T>(result) ? result.then(checked) : checked(result);
 }
 
-/** Whether the schema maps true to true and false to false. A real transform to boolean must, because an
- *  update stores the schema's result and reads it back. */
-async function keepsBooleans(schema: (value: unknown) => unknown): Promise<boolean> {
+function keepsBooleans(schema: (value: unknown) => unknown): boolean | Promise<boolean> {
+  const areKept = ([yes, no]: readonly unknown[]) => yes === true && no === false;
   try {
-    return (await schema(true)) === true && (await schema(false)) === false;
+    const results = [schema(true), schema(false)];
+    return results.some(isPromise)
+      ? Promise.all(results).then(areKept, () => false)
+      : areKept(results);
   } catch {
     return false;
   }

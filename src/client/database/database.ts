@@ -1,4 +1,3 @@
-import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import type { Client, CommandOptions } from '../client.ts';
@@ -7,17 +6,12 @@ import { Hash } from '../collections/hash.ts';
 import { List } from '../collections/list.ts';
 import { SetOf } from '../collections/set.ts';
 import { SortedSet } from '../collections/sorted-set.ts';
-import {
-  argumentOf,
-  checkFunction,
-  keyOf,
-  listOf,
-  type Plain,
-  textOf,
-} from '../context/arguments.ts';
-import { Caller, CLOSED, type DatabaseHost } from '../context/caller.ts';
-import { asBytes, asText } from '../context/codec.ts';
-import type { OptionRules } from '../context/option-check.ts';
+import { ANY, limitArguments } from '../context/argument-counts.ts';
+import { argumentOf, checkFunction, keyOf, type Plain, textOf } from '../context/arguments.ts';
+import { Caller, CLOSED, countIn, type DatabaseHost } from '../context/caller.ts';
+import { asBytes, asText, textOrBytes, withText } from '../context/codec.ts';
+import { COMMAND_OPTIONS, commandOf } from '../context/command-checks.ts';
+import { checkedOptions } from '../context/option-check.ts';
 import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import type { KnownInput, WithSchema } from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
@@ -32,9 +26,7 @@ import { type Held, type Lock, type LockOptions, lock, withLock } from '../lock/
 import { Inbox } from '../messages/inbox.ts';
 import { MessageHub } from '../messages/message-hub.ts';
 import { type SubscribeOptions, Subscription } from '../messages/subscription.ts';
-import type { Argument } from '../requests/argument.ts';
 import { BlockingRequest } from '../requests/blocking.ts';
-import { checkedDeadline, checkedLevel, checkedSignal } from '../requests/checks.ts';
 import { transact } from '../transactions/transact.ts';
 import { TransactionScope } from '../transactions/transaction-scope.ts';
 import { inBackground } from '../transport.ts';
@@ -58,12 +50,6 @@ export const clientOptions = {
   pendingBytesMax: PENDING_BYTES_MAX,
   pendingMax: Number.POSITIVE_INFINITY,
 } as const;
-
-const COMMAND_OPTIONS: OptionRules<CommandOptions> = {
-  deadlineMs: checkedDeadline,
-  signal: checkedSignal,
-  reads: checkedLevel,
-};
 
 /** @inline */
 type Lead = (held: Held) => void | Promise<void>;
@@ -102,7 +88,7 @@ export class Database extends Values<string> {
 
   /** Resolves once the cluster answers. Throws as `command` does. */
   async ready(options: CommandOptions = {}): Promise<void> {
-    const checked = this.caller.options.check('ready', options, COMMAND_OPTIONS);
+    const checked = checkedOptions('ready', options, COMMAND_OPTIONS);
     await this.caller.command(['EXISTS', 'ready'], checked).catch((error: unknown) => {
       // A refusal also shows that the cluster answers.
       if (!(error instanceof ReplyError) || error.replyCode !== 'NOPERM') throw error;
@@ -114,11 +100,9 @@ export class Database extends Values<string> {
    * plain values.
    */
   async command(args: readonly Plain[], options: CommandOptions = {}): Promise<RespValue> {
-    const given: Argument[] = listOf(args, 'the command').map((arg, i) =>
-      argumentOf(arg, `argument ${i}`),
-    );
+    const given = commandOf(args);
     const { caller } = this;
-    const checked = caller.options.check('command', options, COMMAND_OPTIONS);
+    const checked = checkedOptions('command', options, COMMAND_OPTIONS);
     const name = String(given[0]).toLowerCase();
     const { aborted, reason } = caller.activity.ending;
     if (aborted && BlockingRequest.of(name, given, this.client.transport.clock) !== null)
@@ -127,14 +111,15 @@ export class Database extends Values<string> {
   }
 
   /**
-   * Any command, with its reply as plain values: text, numbers (a bigint beyond 2^53), null and lists.
+   * Any command, with its reply as plain values: text (bytes if it isn't UTF-8), numbers (a bigint beyond
+   * 2^53), null and lists.
    *
    *     const online = await db.call<number>('SCARD', 'online');
    *
    * @typeParam T the type of the reply, which isn't checked
    */
   async call<T = PlainReply>(name: string, ...args: readonly Plain[]): Promise<T> {
-    return plainReply(await this.command([name, ...args])) as T;
+    return plainReply(await this.command([name, ...args]), textOrBytes) as T;
   }
 
   /** Returns a map of typed values, stored as JSON in the keys that begin with `prefix`. */
@@ -154,7 +139,7 @@ export class Database extends Values<string> {
   ): Hash<T, KnownInput<Input>>;
   hash<T>(key: string, options?: CollectionOptions<T>): Hash<T>;
   hash<T>(key: string, options: CollectionOptions<T> = {}): Hash<T> {
-    return new Hash(this.caller, key, jsonValuesOf(this.caller, 'hash', key, options));
+    return new Hash(this.caller, key, jsonValuesOf('hash', key, options));
   }
 
   /** Returns the list at this key. Its values are stored as JSON. */
@@ -164,7 +149,7 @@ export class Database extends Values<string> {
   ): List<T, KnownInput<Input>>;
   list<T>(key: string, options?: CollectionOptions<T>): List<T>;
   list<T>(key: string, options: CollectionOptions<T> = {}): List<T> {
-    return new List(this.caller, key, jsonValuesOf(this.caller, 'list', key, options));
+    return new List(this.caller, key, jsonValuesOf('list', key, options));
   }
 
   /** Returns the set at this key. Its members are texts. */
@@ -225,17 +210,17 @@ export class Database extends Values<string> {
    * Counts a call against a rate limit, unless it is refused. The limit is exact for all clients
    * together. Its key expires by itself, and must hold nothing else. Each `per` is counted separately.
    */
-  limit(key: Plain, options: LimitOptions): Promise<LimitResult> {
-    return limit(this.caller, key, options);
+  async limit(key: Plain, options: LimitOptions): Promise<LimitResult> {
+    return await limit(this.caller, key, options);
   }
 
   /**
    * Reads and writes several keys as one step: if one write fails, none is applied. If another client
-   * changes what `run` has read, `run` is called again, so it should have no other effects. A write to
-   * `tx` after `run` has returned is dropped, with a warning. The client's `timeout` limits each read and
-   * each commit, not the whole call.
+   * changes what `run` has read, `run` is called again, so it should have no other effects. The
+   * client's `timeout` limits each read and each commit, not the whole call.
    * @returns what `run` returns
-   * @throws ConflictError if other clients keep changing the same keys
+   * @throws ConflictError if other clients keep changing the same keys; UsageError if `run` returns
+   *   while a read of `tx` is pending
    */
   async transaction<R>(run: (tx: TransactionScope) => R | Promise<R>): Promise<R> {
     checkFunction(run, 'the transaction');
@@ -252,14 +237,14 @@ export class Database extends Values<string> {
    *   keeps needing over a third of `ttl` to grant the lock; UnknownOutcomeError if an attempt got no
    *   reply. The client releases a lock that such an attempt has taken when the cluster answers again
    */
-  lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    return lock(this.caller, name, options);
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return await lock(this.caller, name, options);
   }
 
   /**
    * Runs a function while no other client has the lock. If the lock is lost meanwhile, the function's
-   * `signal` is aborted, the process gets a warning, and the result is returned all the same. Throws as
-   * `lock` does.
+   * `signal` is aborted, and the call throws `LockLostError` once the function has returned. It also
+   * throws as `lock` does.
    */
   withLock<R>(name: string, run: Holder<R>): Promise<R>;
   /** The same with options, such as the lock's `ttl`. */
@@ -293,17 +278,18 @@ export class Database extends Values<string> {
    * Follows the leader of an election, as a mirror does. Resolves once it knows the present one. Its user
    * needs the command `CHANGES`.
    */
-  watchLeader<T = unknown>(
+  async watchLeader<T = unknown>(
     name: string,
     options: WatchLeaderOptions<T> = {},
   ): Promise<LeaderWatch<T>> {
-    return LeaderWatch.open(this.caller, name, options);
+    return await LeaderWatch.open(this.caller, name, options);
   }
 
-  /** Sends a message to all subscribers of the channel. */
-  async publish(channel: string, message: Plain): Promise<void> {
+  /** Sends a message to all subscribers of the channel.
+   *  @returns how many there are at the leader and at gateways. Those at a follower get it uncounted */
+  async publish(channel: string, message: Plain): Promise<number> {
     const args = [argumentOf(channel, 'the channel'), argumentOf(message, 'the message')];
-    await this.caller.command(['PUBLISH', ...args]);
+    return countIn(await this.caller.ask(['PUBLISH', ...args]));
   }
 
   /** Subscribes to the messages of `publish`. Resolves once no later message can be missed. */
@@ -321,12 +307,10 @@ export class Database extends Values<string> {
   }
 
   /** Follows all changes of the keys with a prefix. Resolves once no later change can be missed. */
-  changes(prefix = '', options: FeedOptions = {}): Promise<Feed<TextChange>> {
-    return Feed.open(this.caller, prefix, options, (change) => ({
-      ...change,
-      key: utf8Decode(change.key),
-      value: change.value === null ? null : utf8Decode(change.value),
-    }));
+  async changes(prefix = '', options: FeedOptions = {}): Promise<Feed<TextChange>> {
+    return await Feed.open(this.caller, prefix, options, ({ key, value, ...others }) =>
+      withText(withText(others, 'key', key, key), 'value', value, key),
+    );
   }
 
   /**
@@ -387,6 +371,31 @@ export class Database extends Values<string> {
     return Promise.resolve();
   }
 }
+
+limitArguments<Database, Values<string>>('db', Database.prototype, {
+  ready: 1,
+  command: 2,
+  call: ANY,
+  map: 2,
+  hash: 2,
+  list: 2,
+  setOf: 1,
+  sortedSet: 1,
+  queue: 2,
+  every: 4,
+  limit: 2,
+  transaction: 1,
+  lock: 2,
+  withLock: 3,
+  elect: 3,
+  leader: 1,
+  watchLeader: 2,
+  publish: 2,
+  subscribe: 2,
+  changes: 2,
+  end: 0,
+  close: 0,
+});
 
 /** Splits a method's last arguments into its optional options and its function. @throws UsageError */
 function optionsAndFunction<Options extends object, F extends (held: Held) => unknown>(

@@ -1,21 +1,15 @@
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { type Change, type ChangesOptions, type PositionOrigin, replyOf } from '../changes.ts';
+import { limitArguments } from '../context/argument-counts.ts';
 import { argumentOf } from '../context/arguments.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { listener, type OptionRules, orNull, revision } from '../context/option-check.ts';
+import { CHANGES_OPTIONS } from '../context/command-checks.ts';
+import { checkedOptions } from '../context/option-check.ts';
 import type { Argument } from '../requests/argument.ts';
-import { checkedSignal } from '../requests/checks.ts';
 
 /** The options of `db.changes` and `map.changes`. */
 export type FeedOptions = ChangesOptions;
-
-const OPTIONS: OptionRules<FeedOptions> = {
-  from: (value, name) =>
-    value === null || /^now$/i.test(String(value)) ? value : revision(value, name),
-  signal: checkedSignal,
-  onTrouble: orNull(listener),
-};
 
 /** The abort reason of a `Feed` that its reader has closed. */
 const CLOSED = Symbol('closed');
@@ -58,7 +52,7 @@ export class Feed<T> implements AsyncIterable<T> {
     convert: (change: Change) => T | Promise<T>,
   ): Promise<Feed<T>> {
     const given = argumentOf(prefix, 'the prefix');
-    const checked = caller.options.check('changes', options, OPTIONS);
+    const checked = checkedOptions('changes', options, CHANGES_OPTIONS);
     const warn = (reason: string | null) => {
       if (reason !== null) caller.report(`${prefix}*`, `changes are delayed: ${reason}`);
     };
@@ -95,15 +89,6 @@ export class Feed<T> implements AsyncIterable<T> {
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
     const release = this.caller.timers.keepRunning();
-    try {
-      yield* this.inBackground();
-    } finally {
-      release();
-    }
-  }
-
-  /** @deprecated Internal. */
-  async *inBackground(): AsyncGenerator<T, void, undefined> {
     this.source ??= this.items();
     const { source } = this;
     this.loops++;
@@ -116,6 +101,7 @@ export class Feed<T> implements AsyncIterable<T> {
       const { ending } = this.caller.activity;
       if (error !== CLOSED && !(ending.aborted && error === ending.reason)) throw error;
     } finally {
+      release();
       if (--this.loops === 0) {
         this.source = null;
         await source.return();
@@ -179,3 +165,5 @@ export class Feed<T> implements AsyncIterable<T> {
     return Promise.resolve();
   }
 }
+
+limitArguments('feed', Feed.prototype, { close: 0 });

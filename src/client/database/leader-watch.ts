@@ -1,6 +1,7 @@
+import { limitArguments } from '../context/argument-counts.ts';
 import { textKeyOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
-import { listener, type OptionRules } from '../context/option-check.ts';
+import { checkedOptions, listener, type OptionRules } from '../context/option-check.ts';
 import { type Leader, leaderIn } from '../lock/leader.ts';
 import { Mirror } from './mirror.ts';
 
@@ -34,7 +35,7 @@ export class LeaderWatch<T = unknown> {
     given: WatchLeaderOptions<T>,
   ): Promise<LeaderWatch<T>> {
     const prefix = textKeyOf(name, 'the name of the election');
-    const { onChange, ...options } = caller.options.check('watchLeader', given, OPTIONS);
+    const { onChange, ...options } = checkedOptions('watchLeader', given, OPTIONS);
     const watch = new LeaderWatch<T>();
     watch.mirror = await Mirror.open<string>(
       { caller, prefix, isOneKey: true, parse: (text) => text },
@@ -79,3 +80,5 @@ export class LeaderWatch<T = unknown> {
     return true;
   }
 }
+
+limitArguments('leaderWatch', LeaderWatch.prototype, { close: 0 });

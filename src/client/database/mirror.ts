@@ -1,9 +1,11 @@
 import { native } from '../../base/bytes/native.ts';
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { type Change, type PositionOrigin, TooOldError } from '../changes.ts';
+import { limitArguments } from '../context/argument-counts.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { listener, type OptionRules } from '../context/option-check.ts';
+import { keyText, storedText } from '../context/codec.ts';
+import { checkedOptions, listener, type OptionRules } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { UnavailableError } from '../errors.ts';
 import { copyKey, copyPrefix } from './prefix-copy.ts';
@@ -68,7 +70,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
   private isBehind = false;
 
   static async open<T>(source: Mirrored<T>, options: MirrorOptions<T>): Promise<Mirror<T>> {
-    const mirror = new Mirror(source, source.caller.options.check('mirror', options, OPTIONS));
+    const mirror = new Mirror(source, checkedOptions('mirror', options, OPTIONS));
     try {
       void mirror.follow(await mirror.load());
     } catch (error) {
@@ -255,7 +257,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     if (value === null) return null;
     try {
       return {
-        value: await this.source.parse(utf8Decode(value), utf8Decode(key)),
+        value: await this.source.parse(storedText(value, key), keyText(key)),
         revision,
         checksum: native.crc32(value, 0, value.length, 0),
       };
@@ -292,3 +294,5 @@ export class Mirror<T> implements Iterable<[string, T]> {
     caller.report(`${prefix}*`, error, this.options.onProblem);
   }
 }
+
+limitArguments('mirror', Mirror.prototype, { get: 1, has: 1, close: 0 });

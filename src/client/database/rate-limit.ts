@@ -1,6 +1,6 @@
 import { countOf, keyOf, type Plain } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
-import { duration, type OptionRules } from '../context/option-check.ts';
+import { checkedOptions, duration, type OptionRules } from '../context/option-check.ts';
 import { NOW_MS, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { sentBy } from '../requests/method-names.ts';
@@ -68,7 +68,7 @@ export async function limit(
   options: LimitOptions,
 ): Promise<LimitResult> {
   const log = keyOf(key);
-  const { count, per } = caller.options.check('limit', options, OPTIONS);
+  const { count, per } = checkedOptions('limit', options, OPTIONS);
   const args = [countOf(count, 'count'), msOf(per, 'per')];
   const [allowed, remaining, retryAfter] = await caller.call<[number, number, number]>(
     sentBy(

@@ -1,23 +1,20 @@
-import { utf8Decode } from '../../base/bytes/utf8.ts';
-import type { Clock } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
+import { ANY, limitArguments } from '../context/argument-counts.ts';
 import { checkFunction, keyOf, listOf, textOf } from '../context/arguments.ts';
 import { type Caller, checkReplies, listIn } from '../context/caller.ts';
-import { asText } from '../context/codec.ts';
+import { asText, keyText, storedText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
-import { checkedJsonOf } from '../context/json-values.ts';
-import { anyValue, type OptionRules } from '../context/option-check.ts';
+import { jsonOf } from '../context/json-text.ts';
+import { anyValue, checkedOptions, type OptionRules } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { plainReply } from '../context/plain-reply.ts';
 import {
-  checkUpdatable,
   isPromise,
   parsed,
   type Schema,
   type SchemaWithInput,
   schemaOf,
-  withWarning,
 } from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
 import { msOf } from '../duration.ts';
@@ -31,11 +28,18 @@ import { transactionRequest } from '../requests/transaction.ts';
 import { transact } from '../transactions/transact.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import type { TransactionScope } from '../transactions/transaction-scope.ts';
-import { inBackground } from '../transport.ts';
-import { keysWith } from '../values/key-scan.ts';
 import { copiedOptions, type PageOptions, rangeOf } from '../values/page-options.ts';
 import { ValuePages } from '../values/value-pages.ts';
-import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/values.ts';
+import {
+  DELETE_OPTIONS,
+  type DeleteOptions,
+  SET_OPTIONS,
+  type SetOptions,
+  TTL_OPTIONS,
+  type TtlOptions,
+  Values,
+  wordsOf,
+} from '../values/values.ts';
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { failingWithoutKey, naming } from './listing-errors.ts';
@@ -81,7 +85,7 @@ export interface MapInTransaction<T, Input = never> {
   /** Reads several values, each as `get` does. */
   getMany(keys: readonly string[]): Promise<(T | null)[]>;
   /** Sets a value when the transaction commits. */
-  set(key: string, value: T | Input, options?: Pick<SetOptions, 'ttl' | 'keepTtl'>): void;
+  set(key: string, value: T | Input, options?: TtlOptions): void;
   /** Deletes a value when the transaction commits. */
   delete(key: string): void;
 }
@@ -89,6 +93,9 @@ export interface MapInTransaction<T, Input = never> {
 /** Each write checks the TTL, because a map that only reads doesn't use it. */
 const MAP_OPTIONS: OptionRules<MapOptions<unknown>> = { ttl: anyValue, schema: schemaOf };
 const UPDATE_OPTIONS: OptionRules<UpdateOptions<unknown>> = { initial: anyValue };
+/** A map has no `ifValue`, because equal values can have different JSON. */
+const { ifValue: _set, ...MAP_SET_OPTIONS } = SET_OPTIONS;
+const { ifValue: _delete, ...MAP_DELETE_OPTIONS } = DELETE_OPTIONS;
 
 const IF_EXISTING = ['XX', 'KEEPTTL'];
 
@@ -107,20 +114,16 @@ export class TypedMap<T, Input = never> {
     if (typeof prefix !== 'string') throw new UsageError('the prefix must be text');
     this.prefix = prefix;
     this.caller = caller;
-    const checked = caller.options.check('map', options, MAP_OPTIONS);
-    const { schema } = checked;
-    // Warnings are deduplicated by the schema's source text, because a program may create the same map
-    // for each request.
-    const warn = (message: string) => caller.warnOnce(String(schema), `${prefix}*: ${message}`);
-    this.options = { ...checked, ...(schema && { schema: withWarning(schema, warn)! }) };
+    this.options = checkedOptions('map', options, MAP_OPTIONS);
     this.texts = new Values(caller, asText);
     this.holders = Holders.of(caller);
   }
 
   /**
-   * Reads a value. A number beyond 2^53 inside an object or array is rounded, as by `JSON.parse`.
+   * Reads a value.
    * @returns null if the key doesn't exist
-   * @throws UsageError if the value isn't JSON, fails the schema, or is itself such a number
+   * @throws UsageError if the value isn't JSON, fails the schema, or has a whole number that
+   *   JavaScript would round
    */
   async get(key: string): Promise<T | null> {
     const text = await this.texts.get(this.fullKey(key));
@@ -139,7 +142,7 @@ export class TypedMap<T, Input = never> {
     const replies = listIn(await this.caller.ask(command));
     return await Promise.all(
       replies.map(async (reply, i) =>
-        reply.kind === 'bulk' ? await this.parsed(given[i]!, utf8Decode(reply.bytes)) : null,
+        reply.kind === 'bulk' ? await this.decoded(given[i]!, reply.bytes) : null,
       ),
     );
   }
@@ -155,12 +158,13 @@ export class TypedMap<T, Input = never> {
     value: T | Input,
     options: Omit<SetOptions, 'ifValue'> = {},
   ): Promise<boolean> {
+    options = checkedOptions('map.set', options, MAP_SET_OPTIONS);
     const text = this.jsonOf(key, value);
     const full = this.fullKey(key);
     const write = ['SET', keyOf(full), text];
     const args = this.keepsTtl(options)
       ? sentBy('map.set', this.keepingTtl(write, options))
-      : [...write, ...wordsOf(this.caller, this.withTtl(options))];
+      : [...write, ...wordsOf(this.withTtl(options))];
     const check = this.check(key, text);
     const pending = isPromise(check) ? check : undefined;
     const { caller, holders } = this;
@@ -174,7 +178,7 @@ export class TypedMap<T, Input = never> {
     }
     const otherwise = async () => isSet(write, await caller.askDirectly(args));
     // `keepTtl` must keep the TTL of such a value, so it doesn't take the key back.
-    const ifNotLost = options?.keepTtl && holder.isOutlasted ? () => true : null;
+    const ifNotLost = options.keepTtl && holder.isOutlasted ? () => true : null;
     return await holders
       .set(full, { text, check: pending }, conditionIn(options) ?? ifNotLost, otherwise)
       .catch(failingAs(args[0]!));
@@ -188,7 +192,7 @@ export class TypedMap<T, Input = never> {
    * @param change returns null to delete the key
    * @returns the new value; null if there is none
    * @throws ConflictError after 100 attempts; UsageError if the schema rejects the new value or would
-   *   change it again with each update, or if a stored number would be rounded
+   *   change it again with each update, or if stored data would be rounded or lost unseen
    */
   update(
     key: string,
@@ -208,12 +212,11 @@ export class TypedMap<T, Input = never> {
   ): Promise<T | null> {
     const full = this.fullKey(key);
     checkFunction(change, 'the change');
-    const initial = copied(this.caller.options.check('update', options, UPDATE_OPTIONS).initial);
-    const ttlWords = wordsOf(this.caller, this.withTtl({ keepTtl: true }));
+    const initial = copied(checkedOptions('update', options, UPDATE_OPTIONS).initial);
+    const ttlWords = wordsOf(this.withTtl({ keepTtl: true }));
     const target: UpdateTarget = {
       key: full,
       parse: (text) => this.parsed(key, text),
-      warn: (topic, message) => this.caller.warnOnce(`${topic} in ${this.prefix}`, message),
     };
     /** The old and the new value of the latest run, if it writes. */
     let texts: readonly [string | null, string | null] = [null, null];
@@ -227,12 +230,11 @@ export class TypedMap<T, Input = never> {
       conflict: `${full}: other clients kept changing it. Nothing was written.`,
       body: async (run) => {
         const { value: bytes } = await run.read(full);
-        const present = bytes === null ? null : utf8Decode(bytes);
+        const present = bytes === null ? null : storedText(bytes, full);
         const stored = present ?? this.holders.textBeforeEnd(full, this.ttlMsOf({}));
         if (stored === null && initial === undefined) return null;
         // `change` may modify its argument, and may run again.
         const old = stored === null ? copied(initial!) : await this.parsed(key, stored);
-        if (stored !== null) await checkUpdatable(this.options.schema, stored, old, full);
         const update = this.options.schema && (await SchemaUpdate.begin(target, stored, old));
         const returned = await change(update ? update.argument : old);
         if (returned === null) {
@@ -278,9 +280,10 @@ export class TypedMap<T, Input = never> {
   async delete(key: string, options: Omit<DeleteOptions, 'ifValue'> = {}): Promise<boolean> {
     const { caller, holders } = this;
     const full = this.fullKey(key);
-    const ordinary = () => this.texts.delete(full, options);
+    const checked = checkedOptions('map.delete', options, MAP_DELETE_OPTIONS);
+    const ordinary = () => this.texts.delete(full, checked);
     if (holders.find(full) === null) return await ordinary();
-    if (Object.keys(options ?? {}).length > 0) return await holders.releaseIf(full, ordinary);
+    if (checked.ifRevision !== undefined) return await holders.releaseIf(full, ordinary);
     return await holders
       .delete(full, async () => plainReply(await caller.askDirectly(['DEL', full])) === 1)
       .catch(failingAs('DEL'));
@@ -294,20 +297,27 @@ export class TypedMap<T, Input = never> {
    * @throws UsageError for an invalid value, or the error of a schema function. With options, these
    *   errors and no others have the field `key`, which includes the map's prefix
    */
-  entries(options?: PageOptions): AsyncGenerator<[string, T], void, undefined> {
+  entries(
+    options?: PageOptions<string | Uint8Array>,
+  ): AsyncGenerator<[string, T], void, undefined> {
     return this.entriesIn(copiedOptions(options));
   }
 
-  private async *entriesIn(options?: PageOptions): AsyncGenerator<[string, T], void, undefined> {
+  private async *entriesIn(
+    options?: PageOptions<string | Uint8Array>,
+  ): AsyncGenerator<[string, T], void, undefined> {
     const { caller, prefix } = this;
-    const range = rangeOf(caller, 'entries', options, (after) => prefix + textOf(after, 'after'));
+    const range = rangeOf('entries', options, (after) =>
+      // Bytes come from the error for a key that isn't UTF-8, and include the prefix.
+      after instanceof Uint8Array ? after : prefix + textOf(after, 'after'),
+    );
     const pages = new ValuePages(caller, 'map.entries').withPrefix(prefix, range);
     for await (const page of range.isResumable ? failingWithoutKey(pages) : pages) {
       for (const [name, bytes] of page) {
-        const key = utf8Decode(name).slice(prefix.length);
+        const key = keyText(name).slice(prefix.length);
         let value: T | Promise<T>;
         try {
-          value = this.parsed(key, utf8Decode(bytes));
+          value = this.decoded(key, bytes);
           if (isPromise(value)) value = await value;
         } catch (error) {
           throw naming(prefix + key, error, range.isResumable);
@@ -317,25 +327,12 @@ export class TypedMap<T, Input = never> {
     }
   }
 
-  /** @deprecated Internal: use `entries`, or `db.entry` for a revision. */
-  async *entriesWithRevisions(): AsyncGenerator<[string, T, number], void, undefined> {
-    const values = new ValuePages(this.caller, 'map.entries', { hasRevisions: true });
-    for await (const keys of keysWith(this.caller, this.prefix)) {
-      for await (const page of values.of(keys)) {
-        for (const { key: bytes, revision, value } of page) {
-          const key = utf8Decode(bytes).slice(this.prefix.length);
-          if (value !== null) yield [key, await this.parsed(key, utf8Decode(value)), revision];
-        }
-      }
-    }
-  }
-
   /** Follows all changes from now on. Resolves once no later change can be missed. */
   async changes(options: FeedOptions = {}): Promise<Feed<TypedChange<T>>> {
     return Feed.open(this.caller, this.prefix, options, async (change) => {
-      const key = utf8Decode(change.key).slice(this.prefix.length);
+      const key = keyText(change.key).slice(this.prefix.length);
       const { event, next, revision } = change;
-      const value = change.value === null ? null : await this.parsed(key, utf8Decode(change.value));
+      const value = change.value === null ? null : await this.decoded(key, change.value);
       return { key, event, value, revision, next };
     });
   }
@@ -344,52 +341,36 @@ export class TypedMap<T, Input = never> {
    * A copy in memory that follows all changes. Resolves once it is complete. It has the keys that its
    * user may read, and that user needs the commands `SCAN`, `KEYREV` and `CHANGES`.
    */
-  mirror(options: MirrorOptions<T> = {}): Promise<Mirror<T>> {
+  async mirror(options: MirrorOptions<T> = {}): Promise<Mirror<T>> {
     const { caller, prefix } = this;
     const parse = (text: string, key: string) => parsed(this.options.schema, text, key);
-    return Mirror.open({ caller, prefix, isOneKey: false, parse }, options);
+    return await Mirror.open({ caller, prefix, isOneKey: false, parse }, options);
   }
 
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun, scope: TransactionScope): MapInTransaction<T, Input> {
-    const get = async (key: string): Promise<T | null> => {
+    const read = async (key: string): Promise<T | null> => {
       const text = await scope.get(this.fullKey(key));
       return text === null ? null : this.parsed(key, text);
     };
-    return {
+    const get = async (key: string) => await run.tracked(read(key));
+    const view: MapInTransaction<T, Input> = {
       get,
       getMany: async (keys) => await Promise.all(Array.from(listOf(keys, 'the keys'), get)),
-      set: (key, value, options = {}) => {
+      set: (key, value, given) => {
+        const options = checkedOptions('set in a transaction', given, TTL_OPTIONS);
         const text = this.jsonOf(key, value);
         const check = this.check(key, text);
         run.checkBeforeCommit(isPromise(check) ? check : undefined);
         const full = this.fullKey(key);
         const own = this.withTtl(options);
-        if (!this.keepsTtl(options)) return scope.set(full, text, own);
-        const ifNew: SetOptions = { ...own, ifAbsent: true };
+        if (!this.keepsTtl(options)) return scope.store(full, text, own);
         run.write(['SET', full, text, ...IF_EXISTING]);
-        scope.set(full, text, ifNew);
+        scope.store(full, text, { ...own, ifAbsent: true });
       },
-      delete: (key) => {
-        run.checkBeforeCommit(undefined);
-        scope.delete(this.fullKey(key));
-      },
+      delete: (key) => scope.delete(this.fullKey(key)),
     };
-  }
-
-  /** @deprecated Internal. */
-  get clock(): Clock {
-    return inBackground(this.caller.client.transport).clock;
-  }
-
-  /** @deprecated Internal. */
-  get isOver(): boolean {
-    return this.caller.client.isClosed;
-  }
-
-  /** @deprecated Internal. */
-  report(error: Error, listener: ((error: Error) => void) | undefined): void {
-    this.caller.report(`${this.prefix}*`, error, listener);
+    return limitArguments('map', view, { get: 1, getMany: 1, set: 3, delete: 1 });
   }
 
   /** The key with the map's prefix. @throws UsageError */
@@ -399,28 +380,27 @@ export class TypedMap<T, Input = never> {
 
   /** Adds the map's TTL to the options, unless they have their own. */
   private withTtl(options: SetOptions): SetOptions {
-    const ttl = options?.ttl ?? this.options.ttl;
+    const ttl = options.ttl ?? this.options.ttl;
+    if (options.keepTtl && options.ttl !== undefined) throw new UsageError('keepTtl excludes ttl');
     return ttl === undefined ? options : { ...options, ttl, keepTtl: undefined };
   }
 
   /** The TTL of a write with these options; 0 if it has none. */
   private ttlMsOf(options: SetOptions): number {
-    const ttl = options?.ttl ?? this.options.ttl;
+    const ttl = options.ttl ?? this.options.ttl;
     return ttl == null ? 0 : msOf(ttl, 'ttl');
   }
 
   /** Whether an existing key is to keep its TTL, while a new one gets that of the map. */
   private keepsTtl(options: SetOptions): boolean {
-    const { ifAbsent, keepTtl, ttl } = options ?? {};
+    const { ifAbsent, keepTtl, ttl } = options;
     return Boolean(keepTtl) && !ifAbsent && ttl === undefined && this.options.ttl !== undefined;
   }
 
   /** The request for `keepsTtl`: two writes, of which exactly one takes effect. */
   private keepingTtl(write: readonly Argument[], options: SetOptions): readonly Argument[] {
-    const words = wordsOf(this.caller, options);
-    const { ifRevision: revision, ifValue } = options;
-    if (ifValue !== undefined) return [...write, ...words];
-    const ifNew = wordsOf(this.caller, this.withTtl({ ifAbsent: true }));
+    const { ifRevision: revision } = options;
+    const ifNew = wordsOf(this.withTtl({ ifAbsent: true }));
     const guards = revision === undefined ? [] : [{ key: write[1]!, revision }];
     return transactionRequest(
       [
@@ -432,7 +412,11 @@ export class TypedMap<T, Input = never> {
   }
 
   private jsonOf(key: string, value: unknown): string {
-    return checkedJsonOf(this.caller, value, this.fullKey(key), JSON.stringify(key));
+    return jsonOf(value, this.fullKey(key), JSON.stringify(key));
+  }
+
+  private decoded(key: string, bytes: Uint8Array): T | Promise<T> {
+    return this.parsed(key, storedText(bytes, this.prefix + key));
   }
 
   private parsed(key: string, text: string): T | Promise<T> {
@@ -446,6 +430,19 @@ export class TypedMap<T, Input = never> {
   }
 }
 
+limitArguments('map', TypedMap.prototype, {
+  get: 1,
+  getMany: 1,
+  set: 3,
+  update: 3,
+  hold: 3,
+  delete: 2,
+  entries: 1,
+  changes: 1,
+  mirror: 1,
+  viewIn: ANY,
+});
+
 /** Whether the request of `set` has written its value. @throws ReplyError */
 function isSet(write: readonly Argument[], reply: RespValue): boolean {
   if (reply.kind === 'array') checkReplies([write, write], reply.items);
@@ -454,9 +451,8 @@ function isSet(write: readonly Argument[], reply: RespValue): boolean {
 
 /** The condition of `set`, for a held key; null if it has none. */
 function conditionIn(options: SetOptions): Condition | null {
-  const { ifAbsent, ifRevision, ifValue } = options ?? {};
+  const { ifAbsent, ifRevision } = options;
   if (ifRevision !== undefined) return (present) => present?.revision === Number(ifRevision);
-  if (ifValue !== undefined) return (present) => present?.text === String(ifValue);
   return ifAbsent ? (present) => present === null : null;
 }
 

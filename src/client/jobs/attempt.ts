@@ -168,6 +168,7 @@ export class Attempt {
     try {
       await transact(caller, {
         method: claim.subject.kind === 'queue' ? 'queue.work' : 'db.every',
+        isBackground: true,
         conflict,
         body: (current) => this.body(holding, current, run),
         commit: (current) => this.commit(current),

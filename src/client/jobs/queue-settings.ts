@@ -1,7 +1,11 @@
 import { countOf } from '../context/arguments.ts';
-import type { Caller } from '../context/caller.ts';
 import { JsonValues } from '../context/json-values.ts';
-import { duration, durationOrZero, type OptionRules } from '../context/option-check.ts';
+import {
+  checkedOptions,
+  duration,
+  durationOrZero,
+  type OptionRules,
+} from '../context/option-check.ts';
 import { type Schema, schemaOf } from '../context/schema.ts';
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { type QueuePart, queueKey } from './queue-layout.ts';
@@ -50,11 +54,11 @@ export class QueueSettings<T> {
   private readonly backoffMs: number;
 
   /** @throws UsageError if the name or an option is invalid */
-  constructor(caller: Caller, name: string, options: QueueOptions<T>) {
-    const checked = caller.options.check('queue', options, OPTIONS);
+  constructor(name: string, options: QueueOptions<T>) {
+    const checked = checkedOptions('queue', options, OPTIONS);
     const { attempts = 5, backoff = '1s', lease = DEFAULT_LEASE, schema, timeout } = checked;
     this.name = name;
-    this.payloads = new JsonValues(caller, name, schema, `the queue ${name}`);
+    this.payloads = new JsonValues(name, schema, `the queue ${name}`);
     this.attempts = countOf(attempts, 'attempts');
     this.backoffMs = msOrZeroOf(backoff, 'backoff');
     this.leaseMs = msOf(lease, 'lease');

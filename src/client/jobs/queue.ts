@@ -1,8 +1,9 @@
 import { byScore } from '../collections/score-pages.ts';
-import { checkFunction, checkRecord, textKeyOf } from '../context/arguments.ts';
+import { ANY, limitArguments } from '../context/argument-counts.ts';
+import { checkFunction, textKeyOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
-import { type OptionRules, orNull } from '../context/option-check.ts';
+import { checkedOptions, type OptionRules, orNull } from '../context/option-check.ts';
 import { type Duration, delayMsOf } from '../duration.ts';
 import { sentBy } from '../requests/method-names.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
@@ -79,9 +80,8 @@ export class Queue<T, Input = never> {
 
   constructor(caller: Caller, name: string, options: QueueOptions<T>) {
     this.name = textKeyOf(name, 'the name of the queue');
-    checkRecord(options, 'the options');
     this.caller = caller;
-    this.settings = new QueueSettings(caller, this.name, options);
+    this.settings = new QueueSettings(this.name, options);
   }
 
   /**
@@ -100,7 +100,6 @@ export class Queue<T, Input = never> {
    */
   work(handler: JobHandler<T>, options: WorkOptions = {}): Worker<T> {
     checkFunction(handler, 'the handler');
-    checkRecord(options, 'the options');
     return new Worker(this.caller, this.settings, handler, options);
   }
 
@@ -190,11 +189,12 @@ export class Queue<T, Input = never> {
     );
   }
 
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun): QueueInTransaction<T, Input> {
-    return {
+    const view: QueueInTransaction<T, Input> = {
       add: (payload, options = {}) => run.writeChecked(this.addition(payload, options).write),
     };
+    return limitArguments('queue', view, { add: 2 });
   }
 
   private addition(
@@ -202,8 +202,7 @@ export class Queue<T, Input = never> {
     options: AddOptions,
   ): { readonly id: string; readonly write: Write } {
     const { caller, settings } = this;
-    checkRecord(options, 'the options');
-    const { delay, id = caller.newId() } = caller.options.check('add', options, ADD_OPTIONS);
+    const { delay, id = caller.newId() } = checkedOptions('add', options, ADD_OPTIONS);
     const delayMs = delayMsOf(delay ?? 0, 'delay');
     const write = settings.payloads.write([payload], ([text]) =>
       sentBy('queue.add', ADD.command(settings.key, [id, text!, delayMs])),
@@ -211,5 +210,16 @@ export class Queue<T, Input = never> {
     return { id, write };
   }
 }
+
+limitArguments('queue', Queue.prototype, {
+  add: 2,
+  work: 2,
+  counts: 0,
+  get: 1,
+  failed: 0,
+  retry: 1,
+  remove: 1,
+  viewIn: ANY,
+});
 
 const idOf = (id: string): string => textKeyOf(id, 'the id of the job');

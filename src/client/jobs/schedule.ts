@@ -1,14 +1,14 @@
+import { limitArguments } from '../context/argument-counts.ts';
 import { textKeyOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { duration, listener, type OptionRules } from '../context/option-check.ts';
+import { checkedOptions, duration, listener, type OptionRules } from '../context/option-check.ts';
 import { isFenced, NOW_MS, REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
 import { sentBy } from '../requests/method-names.ts';
-import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, type Claim, type Ending, INTERRUPTED, type RunContext } from './attempt.ts';
 import { DueTimes, type NextTime } from './due-times.ts';
@@ -163,7 +163,7 @@ export class Schedule {
     options: EveryOptions,
     handler: PeriodHandler,
   ) {
-    const checked = caller.options.check('every', options, OPTIONS);
+    const checked = checkedOptions('every', options, OPTIONS);
     const { lease = DEFAULT_LEASE, onProblem, signal, timeout } = checked;
     this.caller = caller;
     this.name = textKeyOf(name, 'the name of the schedule');
@@ -209,7 +209,7 @@ export class Schedule {
     const timing = typeof times === 'number' ? [times] : await this.latestAndNext(times);
     const atMs = caller.host.leaseClock.now();
     const start = sentBy('db.every', START.command(key, [holder, leaseMs, ...timing]));
-    const reply = callAtLevel8<StartReply>(caller, 'a schedule', start);
+    const reply = caller.call<StartReply>(start);
     const [sleepMs, dropped, started] = await reply.catch(async (error: unknown) => {
       // A start whose reply was lost must not use an attempt.
       if (error instanceof UnknownOutcomeError && !this.leaving.aborted) {
@@ -231,7 +231,7 @@ export class Schedule {
 
   private async latestAndNext(times: DueTimes): Promise<readonly number[]> {
     const command = sentBy('db.every', POSITION.command(this.key, []));
-    const [done, now] = await callAtLevel8<[number, number]>(this.caller, 'a schedule', command);
+    const [done, now] = await this.caller.call<[number, number]>(command);
     const latest = times.latest(done, now);
     return [latest, Math.min(times.after(latest), now + SLEEP_MS_MAX)];
   }
@@ -294,3 +294,5 @@ export class Schedule {
     }
   }
 }
+
+limitArguments('schedule', Schedule.prototype, { close: 0 });

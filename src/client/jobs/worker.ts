@@ -1,8 +1,9 @@
 import { byScore } from '../collections/score-pages.ts';
+import { limitArguments } from '../context/argument-counts.ts';
 import { countOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { listener, type OptionRules, orNull } from '../context/option-check.ts';
+import { checkedOptions, listener, type OptionRules, orNull } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { isPromise } from '../context/schema.ts';
 import { UnknownOutcomeError } from '../errors.ts';
@@ -10,7 +11,6 @@ import { briefly } from '../lock/holding.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
 import { sentBy } from '../requests/method-names.ts';
-import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, INTERRUPTED, type RunContext } from './attempt.ts';
 import { ErrorBackoff } from './error-backoff.ts';
@@ -88,7 +88,7 @@ export class Worker<T = unknown> {
 
   /** @throws UsageError */
   constructor(caller: Caller, queue: QueueSettings<T>, handler: JobHandler<T>, given: WorkOptions) {
-    const options = caller.options.check('work', given, OPTIONS);
+    const options = checkedOptions('work', given, OPTIONS);
     this.caller = caller;
     this.queue = queue;
     this.handler = handler;
@@ -161,7 +161,7 @@ export class Worker<T = unknown> {
     const idleMs = Math.ceil((IDLE_MS_MAX * (1 + caller.client.transport.random())) / 2);
     const args = [owner, holder, wanted, queue.attempts, queue.leaseMs, idleMs];
     const command = TAKE.command(queue.key, args);
-    const reply = callAtLevel8<TakeReply>(caller, 'a worker', sentBy('queue.work', command));
+    const reply = caller.call<TakeReply>(sentBy('queue.work', command));
     const [taken, dead, waitMs] = await reply.catch((error: unknown) => {
       if (error instanceof UnknownOutcomeError) this.doubtful = holder;
       throw error;
@@ -265,3 +265,5 @@ export class Worker<T = unknown> {
     caller.report(`the queue ${queue.name}${where}`, problem, listener);
   }
 }
+
+limitArguments('worker', Worker.prototype, { close: 0 });

@@ -66,7 +66,7 @@ class Acquisition {
     this.wanted = wanted;
     this.untilMs = this.nowMs + wanted.waitMs;
     const command = (args: readonly Argument[], options?: CommandOptions) =>
-      caller.command(args, { ...this.commandOptions(), ...options });
+      caller.command(args, { ...this.commandOptions(), ...options, isOfLock: true });
     const { batches } = Keeper.of(caller);
     const renew = async (args: readonly Argument[]) =>
       (await batches.send({ lease: this, kind: 'lock', command: args })).reply!;
@@ -78,6 +78,9 @@ class Acquisition {
     const { caller, key, wanted } = this;
     const place = { signal: wanted.signal, untilMs: this.untilMs };
     const queue = LockQueue.join(caller, nameOf(wanted.key), place);
+    // A candidate of an election waits in the background, so no task waits with it.
+    const waits = wanted.onAttempt === undefined ? 1 : 0;
+    caller.work.lockWaits += waits;
     try {
       if (queue.isBusy && wanted.waitMs > 0) await queue.untilFirstAttempt(place);
       // The only attempt must not overtake this client's own release.
@@ -105,6 +108,7 @@ class Acquisition {
         ? inDoubt(wanted.name, thrown)
         : thrown;
     } finally {
+      caller.work.lockWaits -= waits;
       queue.leave(place);
     }
   }

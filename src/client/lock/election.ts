@@ -1,8 +1,17 @@
+import { limitArguments } from '../context/argument-counts.ts';
 import { keyOf } from '../context/arguments.ts';
 import { type Caller, describe, errorFrom } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
-import { checkedJsonOf } from '../context/json-values.ts';
-import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
+import { jsonOf } from '../context/json-text.ts';
+import {
+  anyValue,
+  checkedOptions,
+  duration,
+  flag,
+  listener,
+  type OptionRules,
+  orNull,
+} from '../context/option-check.ts';
 import { clusterFaultIn, retryPauseMs } from '../context/transient-failure.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, ReplyError } from '../errors.ts';
@@ -31,12 +40,11 @@ export interface ElectOptions {
   readonly onProblem?: (error: Error) => void;
 }
 
-/** `run` checks the TTL, so a wrong one rejects `ended`. */
 const OPTIONS: OptionRules<ElectOptions> = {
   value: anyValue,
-  ttl: anyValue,
+  ttl: duration,
   signal: checkedSignal,
-  retry: anyValue,
+  retry: orNull(flag),
   onProblem: listener,
 };
 
@@ -45,7 +53,7 @@ const REFUSED_PAUSE_MS = 1000;
 /** This process's candidacy in a leader election. One of the candidates leads at a time. */
 export class Election {
   /**
-   * Resolves once the candidate has left. With the option `retry`, it rejects only for an invalid `ttl`.
+   * Resolves once the candidate has left. With the option `retry`, it never rejects.
    * Otherwise it also rejects if `lead` throws before its signal is aborted, or a command is refused,
    * unless the cluster has caused the error (an outage, `OOM`, `MISCONF` or `LockLostError`).
    */
@@ -73,10 +81,9 @@ export class Election {
     const key = keyOf(name, 'the name of the election');
     this.caller = caller;
     this.name = name;
-    this.options = caller.options.check('elect', options, OPTIONS);
+    this.options = checkedOptions('elect', options, OPTIONS);
     const { value } = this.options;
-    this.json =
-      value === undefined ? value : checkedJsonOf(caller, value, name, `the election ${name}`);
+    this.json = value === undefined ? value : jsonOf(value, name, `the election ${name}`);
     this.leaving = new Cancellation(this.options.signal, caller.activity.ending);
     this.leaving.addEventListener('abort', () => {
       this.holding?.stop(new LockLostError(`${name}: the candidate has left the election`));
@@ -184,6 +191,8 @@ export class Election {
     this.caller.report(`the election ${this.name}`, problem, this.options.onProblem);
   }
 }
+
+limitArguments('election', Election.prototype, { close: 0 });
 
 /** `tx.require` can find the lead lost before a renewal does. */
 const isDueToCluster = (error: unknown): boolean =>

@@ -1,16 +1,11 @@
-import { nameOf, otherConditionIn, textKeyOf } from '../context/arguments.ts';
+import { limitArguments } from '../context/argument-counts.ts';
+import { nameOf, textKeyOf } from '../context/arguments.ts';
 import { type Caller, errorFrom, type HostSignal } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
-import { duration, listener, type OptionRules } from '../context/option-check.ts';
+import { checkedOptions, duration, listener, type OptionRules } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { type Duration, msOf } from '../duration.ts';
-import {
-  type DkvsError,
-  LockLostError,
-  UnknownOutcomeError,
-  UsageError,
-  withKey,
-} from '../errors.ts';
+import { type DkvsError, LockLostError, UnknownOutcomeError, withKey } from '../errors.ts';
 import { type Encoded, type Holder, Holders } from './holders.ts';
 import { Holding } from './holding.ts';
 import { Keeper } from './keeper.ts';
@@ -67,10 +62,7 @@ export class HeldKey<V> {
   static async open<V>(target: KeyToHold<V>, value: V, given: HoldOptions): Promise<HeldKey<V>> {
     const { caller, mapTtl, name } = target;
     const { activity, host } = caller;
-    const { onProblem, ttl } = caller.options.check('hold', given, OPTIONS);
-    const other = otherConditionIn(Object(given));
-    if (other !== null)
-      throw new UsageError(`hold has no option ${other.name}: use db.lock or db.elect`);
+    const { onProblem, ttl } = checkedOptions('hold', given, OPTIONS);
     const ttlMs = msOf(ttl ?? mapTtl ?? DEFAULT_TTL, 'ttl');
     const { check, text } = target.encode(value);
     check?.catch(() => {});
@@ -271,3 +263,5 @@ export class HeldKey<V> {
     this.target.caller.report('a held key', problem, listener);
   }
 }
+
+limitArguments('heldKey', HeldKey.prototype, { set: 1, release: 0 });

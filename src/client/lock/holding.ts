@@ -48,8 +48,10 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   private readonly inContext: InContext;
   /** The changes of held keys that were pending when the lock was taken. It doesn't protect them. */
   private readonly unprotected: Promise<void> | null;
+  /** The first transaction or update that began while the lock was held. */
+  private readonly firstTask: number;
   private readonly keeper: Keeper;
-  private readonly ttlMs: number;
+  readonly ttlMs: number;
   /** Whether the lock is still renewed. */
   private isKept = true;
   /** Whether the release has begun. A renewal may then find the key gone, which is not a loss. */
@@ -82,6 +84,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     this.signal = checkedOnUse(this.abort.signal, () => this.check());
     this.inContext = caller.client.transport.reports?.captureContext?.() ?? ((run) => run());
     this.unprotected = caller.releases.pendingChanges;
+    this.firstTask = caller.work.nextTask;
     this.keeper = Keeper.of(caller);
     this.keeper.add(this, this.lease.nextCheckAtMs(host.leaseClock.now()));
     activity.begin('lock');
@@ -118,7 +121,9 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   release(this: Holding): Promise<boolean> {
     const reason = new LockLostError('the lock was released');
     const { releases } = this.caller;
-    return this.releaseWith(reason, () => releases.releaseAfterChanges(this.key, this.unprotected));
+    return this.releaseWith(reason, () =>
+      releases.releaseAfterWork(this.key, this.unprotected, this.firstTask),
+    );
   }
 
   /** Tells the holder to stop, and goes on renewing until the release is answered or has failed. */

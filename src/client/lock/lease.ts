@@ -13,7 +13,7 @@ export interface LeaseClock {
 export const RENEW = 1 / 3;
 /** A lock counts as lost after this share of its TTL without a renewal. The remaining 30 % allow for a
  *  cluster whose clock is 10 % faster, and give the holder time to stop. */
-const DOUBT = 0.7;
+export const DOUBT = 0.7;
 /**
  * The share of the TTL that `dkvs lock` leaves its command between SIGTERM and SIGKILL. So the command
  * has ended before the lock can expire.

@@ -3,7 +3,6 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { announcement, WITHOUT_TOKEN } from './leader.ts';
-import { writeLease } from './lease-write.ts';
 
 /** Sends the commands of a lock, as `Client` does. */
 export interface Sender {
@@ -136,7 +135,7 @@ export class LockKey {
   }
 
   private set(...args: readonly string[]): Promise<RespValue> {
-    return writeLease((mark) => this.command('SET', ...args, 'PX', this.ttl, ...mark));
+    return this.command('SET', ...args, 'PX', this.ttl, 'LEASE');
   }
 
   private command(name: string, ...args: readonly string[]): Promise<RespValue> {

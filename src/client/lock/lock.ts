@@ -1,7 +1,13 @@
+import { limitArguments } from '../context/argument-counts.ts';
 import { keyOf } from '../context/arguments.ts';
 import type { Caller, HostSignal } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { duration, durationOrZero, type OptionRules } from '../context/option-check.ts';
+import {
+  checkedOptions,
+  duration,
+  durationOrZero,
+  type OptionRules,
+} from '../context/option-check.ts';
 import { REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, UsageError } from '../errors.ts';
@@ -11,7 +17,7 @@ import { sentBy } from '../requests/method-names.ts';
 import type { CancelSignal } from '../transport.ts';
 import { acquire } from './acquire.ts';
 import { briefly, type Holding } from './holding.ts';
-import { KEY_CHANGED } from './lease.ts';
+import { DOUBT, KEY_CHANGED } from './lease.ts';
 
 /** The options of `db.lock` and `db.withLock`. */
 export interface LockOptions {
@@ -107,14 +113,9 @@ export class Lock implements Held {
     holdings.set(holding.signal, holding);
   }
 
-  /** @deprecated Internal: use `release`. */
-  abandon(reason: unknown): void {
-    this.holding.abandon(reason);
-  }
-
-  /** Releases the lock, and aborts its signal. @returns false if the lock was already lost */
-  release(): Promise<boolean> {
-    return this.holding.release();
+  /** Aborts the signal, and releases the lock after this client's pending writes. @returns false if the lock was already lost */
+  async release(): Promise<boolean> {
+    return await this.holding.release();
   }
 
   /** Calls `release`. */
@@ -123,6 +124,8 @@ export class Lock implements Held {
     await this.release().catch(() => false);
   }
 }
+
+limitArguments('lock', Lock.prototype, { release: 0 });
 
 export async function lock(caller: Caller, name: string, options: LockOptions): Promise<Lock> {
   const holding = await take(caller, name, options);
@@ -142,45 +145,53 @@ export function withLock<R>(
 ): Promise<R> {
   return caller.activity.during('lock', async () => {
     const holding = await take(caller, name, options);
-    try {
-      return await caller.activity.during('holder', async () => await run(new Lock(holding)));
-    } finally {
-      const release = () => releaseAndWarn(caller, name, holding);
-      if (holding.requiredUntil.size === 0) await release();
-      else {
-        // A transaction around this call can only commit after it. The time limit ends a deadlock, as
-        // when that transaction goes on to wait for the same lock.
-        const ended = caller.timers.waitFor(Promise.all(holding.requiredUntil), caller.timeoutMs);
-        void caller.activity.during('lock', async () => {
-          await ended;
-          holding.wasKeptInVain = holding.requiredUntil.size > 0;
-          await release();
-        });
-      }
-    }
+    const returned = caller.activity.during('holder', async () => await run(new Lock(holding)));
+    await returned.catch(() => {});
+    const loss = await lossAtEnd(caller, holding);
+    const result = await returned;
+    if (loss === null) return result;
+    const message = `the lock was lost while its function ran, so another holder may have run too: ${loss}`;
+    throw Object.assign(new LockLostError(message), { outcome: 'unknown' });
   });
 }
 
-/** The function has had its effects by now, so a loss is no reason to withhold its result. */
-async function releaseAndWarn(caller: Caller, name: string, holding: Holding): Promise<void> {
+/** Releases the lock of a function that has ended. @returns why it was lost before; null if it wasn't */
+async function lossAtEnd(caller: Caller, holding: Holding): Promise<string | null> {
   holding.check();
   const { loss, stopped } = holding;
+  if (loss === null && holding.requiredUntil.size > 0) {
+    releaseAfterTransactions(caller, holding);
+    return null;
+  }
   // The function may have released the lock itself.
   const isExpected = !stopped.aborted;
+  const { leaseClock } = caller.host;
+  const validUntilMs = leaseClock.now() + (1 - DOUBT) * holding.ttlMs;
   // If the cluster can't be reached, the lock frees itself.
   const released = holding.release().catch(() => null);
-  const warn = (why: string) => caller.host.warn(`a lock was lost while its function ran: ${why}`);
   if (loss !== null) {
-    warn(loss.message);
-    await briefly(caller, released);
-  } else if ((await released) === false && isExpected) {
-    warn(`${name}: ${KEY_CHANGED}`);
+    // If the key is still this holder's, the lock has had no other.
+    return (await briefly(caller, released)) && (await released) ? null : loss.message;
   }
+  // A late release may find the key expired, which doesn't concern the function.
+  const isGone = (await released) === false && leaseClock.now() < validUntilMs;
+  return isGone && isExpected ? `${holding.name}: ${KEY_CHANGED}` : null;
+}
+
+/** A transaction around `withLock` can only commit after that call. The time limit ends a deadlock, as when
+ *  the transaction goes on to wait for the same lock. */
+function releaseAfterTransactions(caller: Caller, holding: Holding): void {
+  const ended = caller.timers.waitFor(Promise.all(holding.requiredUntil), caller.timeoutMs);
+  void caller.activity.during('lock', async () => {
+    await ended;
+    holding.wasKeptInVain = holding.requiredUntil.size > 0;
+    await holding.release().catch(() => {});
+  });
 }
 
 async function take(caller: Caller, name: string, given: LockOptions): Promise<Holding> {
   const key = keyOf(name, 'the name of the lock');
-  const options = caller.options.check('lock', given, OPTIONS);
+  const options = checkedOptions('lock', given, OPTIONS);
   const ttlMs = msOf(options.ttl ?? DEFAULT_TTL, 'ttl');
   const waitMs = waitOf(options.wait);
   const signal = new Cancellation(options.signal, caller.activity.endingLocks);

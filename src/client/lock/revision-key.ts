@@ -9,7 +9,6 @@ import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
 import { ChangeQueue, type Result, type Send, type Write } from './change-queue.ts';
 import { Keeper } from './keeper.ts';
-import { writeLease } from './lease-write.ts';
 import type { RenewalBatches, Renewed } from './renewal-batches.ts';
 
 const CANT_RETURN =
@@ -111,10 +110,8 @@ export class RevisionKey {
       const { deadlineMs } = this.queue;
       const { value } = this.latest;
       if (value === UNREAD) throw new LockLostError(`${this.key} ${CANT_RETURN}`);
-      const found = await writeLease((mark) => {
-        const command = this.setting(value, ['NX', ...mark]);
-        return this.batches.send({ lease: this, kind: 'return', command, deadlineMs });
-      });
+      const command = this.setting(value, ['NX', 'LEASE']);
+      const found = await this.batches.send({ lease: this, kind: 'return', command, deadlineMs });
       if (numberIn(found.revision) !== this.revision) this.revision = revisionAfter(found);
       if (revisionAfter(found) === null) return false;
       this.text = textOf(value);
@@ -211,11 +208,9 @@ export class RevisionKey {
     const isGuarded = condition.includes('XX');
     if (isGuarded && revision === null) return texts.map(() => false);
     const guards = isGuarded ? [{ key, revision: revision! }] : [];
-    const replies = await writeLease(async (mark) => {
-      const sets = texts.map((text) => this.setting(text, [...condition, ...mark], ttlMs));
-      const request = transactionRequest([...sets, ['KEYREV', key]], guards);
-      return repliesOf(await send(sentBy('map.set', request))) ?? [];
-    });
+    const sets = texts.map((text) => this.setting(text, [...condition, 'LEASE'], ttlMs));
+    const request = transactionRequest([...sets, ['KEYREV', key]], guards);
+    const replies = repliesOf(await send(sentBy('map.set', request))) ?? [];
     return texts.map((text, i) => {
       const reply = replies[i];
       if (reply?.kind === 'error') return commandError(['SET', key], reply.text, '');

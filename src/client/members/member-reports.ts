@@ -66,7 +66,7 @@ export interface MemberStatus {
   readonly diskCheckedAtMs: number | null;
   /** The time of the cluster and the members' clocks. Only the leader reports them. */
   readonly time: TimeReport | null;
-  /** The version of DKVS. For builds before 0.8.0, it is derived from their feature level. */
+  /** The version of DKVS. */
   readonly version: string | null;
   /** Where the member has answered, if not at `address`; otherwise null. */
   readonly answersAt: string | null;
@@ -97,7 +97,7 @@ export interface StatusDetails {
   readonly memoryBytes: number | null;
   /** How long the leader waited for the votes in its election; null unless that took unusually long. */
   readonly slowVotesMs?: number | null;
-  /** The commands that have recently blocked the member. Builds before 0.16 report none. */
+  /** The commands that have recently blocked the member. */
   readonly slowCommands?: readonly LongCommand[];
   /** The names of the voters to which or from which the member has no connection. */
   readonly unreachedVoters?: readonly string[] | null;
@@ -110,7 +110,7 @@ export interface StatusDetails {
   readonly announced?: string | undefined;
   /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
-  /** Why its `/health/voter` fails. Builds before 0.12 don't say. */
+  /** Why its `/health/voter` fails. */
   readonly notVoting?: string | null;
   /** What a leader says about its followers. */
   readonly followers?: readonly NodeStatus<FollowerStatus>[];
@@ -482,7 +482,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       dataBytesMax: count('dataBytesMax'),
       diskCheckedAtMs: count('diskCheckedAtMs'),
       time: timeReportIn(fields),
-      version: fields.text('version') ?? `0.${count('featureLevel') ?? 1}.0`,
+      version: fields.text('version'),
       answersAt: null,
       behind: null,
       snapshotPercent: null,

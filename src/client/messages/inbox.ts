@@ -1,5 +1,11 @@
 import type { Caller } from '../context/caller.ts';
-import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
+import {
+  checkedOptions,
+  flag,
+  listener,
+  type OptionRules,
+  orNull,
+} from '../context/option-check.ts';
 import { type ReplyError, UnavailableError } from '../errors.ts';
 import type { Listener } from './message-hub.ts';
 import type { Message } from './message-stream.ts';
@@ -17,7 +23,7 @@ export interface SubscribeOptions {
 }
 
 const OPTIONS: OptionRules<SubscribeOptions> = {
-  pattern: anyValue,
+  pattern: orNull(flag),
   onGap: listener,
   onProblem: listener,
 };
@@ -54,7 +60,7 @@ export class Inbox implements Listener {
   private sleepers: (() => void)[] = [];
 
   constructor(caller: Caller, name: string, options: SubscribeOptions) {
-    this.options = caller.options.check('subscribe', options, OPTIONS);
+    this.options = checkedOptions('subscribe', options, OPTIONS);
     this.caller = caller;
     this.name = name;
     this.isPattern = this.options.pattern ?? false;

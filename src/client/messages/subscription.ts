@@ -1,14 +1,14 @@
-import { utf8Decode } from '../../base/bytes/utf8.ts';
+import { limitArguments } from '../context/argument-counts.ts';
+import { withText } from '../context/codec.ts';
 import type { Timers } from '../context/timers.ts';
-import type { ReplyError } from '../errors.ts';
 import type { Inbox } from './inbox.ts';
 import type { MessageHub } from './message-hub.ts';
-import type { Message } from './message-stream.ts';
 
 export type { SubscribeOptions } from './inbox.ts';
 
 export interface ReceivedMessage {
   readonly channel: string;
+  /** Reading it throws `UsageError` if the message isn't UTF-8. */
   readonly text: string;
   readonly bytes: Uint8Array;
 }
@@ -48,7 +48,7 @@ export class Subscription implements AsyncIterable<string> {
     const release = this.timers.keepRunning();
     try {
       for await (const { channel, text: bytes } of this.inbox.read()) {
-        yield { channel: utf8Decode(channel), text: utf8Decode(bytes), bytes };
+        yield withText(withText({ bytes }, 'channel', channel, channel), 'text', bytes, channel);
       }
     } finally {
       release();
@@ -67,19 +67,6 @@ export class Subscription implements AsyncIterable<string> {
     this.close();
     return Promise.resolve();
   }
-
-  /** @deprecated Internal. */
-  message(message: Message): void {
-    this.inbox.message(message);
-  }
-
-  /** @deprecated Internal: use the option `onGap`. */
-  gap(): void {
-    this.inbox.gap();
-  }
-
-  /** @deprecated Internal: use `close`. */
-  ended(error: ReplyError | null): void {
-    this.inbox.ended(error);
-  }
 }
+
+limitArguments('subscription', Subscription.prototype, { messages: 0, close: 0 });

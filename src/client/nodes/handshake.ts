@@ -11,8 +11,7 @@ import { ASK_ID, clusterIdIn, nodeIdIn } from './node-state.ts';
 
 /**
  * Tells the node that this client understands REDIRECT, the details of errors, and the mark of
- * results (protocol/cluster-error.ts), and that it retries in order (calls/key-order.ts). Older nodes
- * ignore what they don't know.
+ * results (protocol/cluster-error.ts), and that it retries in order (calls/key-order.ts).
  */
 const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
 /** Comes before the login, which takes long. Any reply, even an error, shows that the node is alive. */

@@ -6,7 +6,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Address, parseAddress } from '../address.ts';
 
-// The questions that the client asks a node about its cluster. Every build answers them at once.
+// The questions that the client asks a node about its cluster. A node answers them at once.
 
 export const ASK_ID = encodeRequest(['CLUSTER', 'MYID']);
 export const ASK_MEMBERS = encodeRequest(['CLUSTER', 'NODES']);
@@ -19,9 +19,8 @@ export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
 /** A node answers this read when it has a leader, and has applied everything that was committed before.
  *  It costs the cluster a round of heartbeats. */
 export const CATCH_UP = ['READS', 'index', ...ANY_READ] as const;
-/** Matches the errors of a node that can't run `CATCH_UP`: an old build doesn't know it, and some users
- *  have no permission for it. */
-export const CANT_CATCH_UP = /^(NOPERM |ERR unknown command )/;
+/** Matches the error for a user who may not run `CATCH_UP`. */
+export const CANT_CATCH_UP = /^NOPERM /;
 
 /** A node redirects this read if it would redirect a write. */
 export const ASK_WAY = encodeRequest(['READS', 'log', ...ANY_READ]);

@@ -11,7 +11,7 @@ type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
 
 /**
  * A reply to STATUS, or an object in it. The compiler checks the name and the type of each field against
- * protocol/status.ts. A field that this node's version lacks reads as null.
+ * protocol/status.ts. A missing field reads as null.
  */
 export class NodeStatus<Shape = Status> {
   private readonly fields: ReadonlyMap<string, unknown>;
@@ -72,7 +72,7 @@ export interface NamedMember {
   readonly name: string;
   readonly address: string;
   readonly announced?: string;
-  /** Whether the member is a voter; null for older builds, which don't report it. */
+  /** Whether the member is a voter; null if that is unknown. */
   readonly vote: boolean | null;
 }
 
@@ -84,9 +84,7 @@ export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
     return { name, address, vote: member.flag('vote'), ...(announced !== null && { announced }) };
   });
 
-/** Null from builds before 0.15. */
-export function gatewaysIn(status: NodeStatus): readonly GatewayStatus[] | null {
-  if (!status.has('gateways')) return null;
+export function gatewaysIn(status: NodeStatus): readonly GatewayStatus[] {
   return status.list('gateways').map((gateway) => ({
     id: gateway.text('id') ?? '?',
     host: gateway.text('host') ?? '?',
@@ -107,7 +105,7 @@ export const slowCommandsIn = (status: NodeStatus): readonly LongCommand[] =>
     address: long.text('address'),
   }));
 
-/** The time of the cluster in a reply to STATUS; null from followers and from builds before 0.9. */
+/** The time of the cluster in a reply to STATUS; null from followers. */
 export function timeReportIn(status: NodeStatus): TimeReport | null {
   const time = status.object('time');
   if (time === null) return null;

@@ -10,6 +10,7 @@ export const words = (text: string): ReadonlySet<string> => new Set(text.trim().
 
 const READS = words(lists.READS);
 const WRITES = words(lists.WRITES);
+const BLOCKING = words(lists.BLOCKING);
 const ANYWHERE = words(lists.ANYWHERE);
 const KEYLESS = words(lists.KEYLESS);
 const COUNTED = words(lists.COUNTED);
@@ -32,6 +33,13 @@ export function kindOf(name: string): CommandKind {
   if (READS.has(name)) return 'read';
   if (WRITES.has(name)) return 'write';
   return ANYWHERE.has(name) ? 'anywhere' : 'other';
+}
+
+/** Whether a command may change keys or send messages, and doesn't wait for another client. */
+export function isPromptWrite(args: readonly Argument[]): boolean {
+  if (args[0] === 'GET' || args[0] === 'SET') return args[0] === 'SET';
+  const name = String(args[0]).toLowerCase();
+  return WRITES.has(name) && !BLOCKING.has(name);
 }
 
 /** The first key of a command on keys; null: it has none. @param name in lower case */

@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
-import { errorCode, isTooNew, NOT_APPLIED_CODES, needsNewerNodes } from '../../protocol/errors.ts';
+import { errorCode, NOT_APPLIED_CODES, needsNewerNodes } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { Session } from '../../protocol/session.ts';
@@ -11,9 +11,8 @@ import type { Argument } from './argument.ts';
 export const OPEN_SESSION = encodeRequest(['ONCE', 'OPEN']);
 
 /**
- * How long a client waits before it asks again whether the cluster supports sessions. The wait doubles
- * each time: a cluster that only waits for a member supports them soon, but one with an old build may not
- * for weeks.
+ * How long a client waits before it asks again for a session that was refused. The wait doubles each
+ * time, because a refusal such as a missing permission can last.
  */
 const ASK_AGAIN_MIN_MS = 50;
 const ASK_AGAIN_MAX_MS = 10_000;
@@ -31,7 +30,7 @@ export type SessionRefusal = 'lost' | 'unsupported' | 'cancelled' | 'forgotten';
 
 /**
  * Classifies an error reply that is about the session.
- * @param isRetry whether an earlier copy may have been applied, which a lagging or older node can't tell
+ * @param isRetry whether an earlier copy may have been applied, which a lagging node can't tell
  * @returns null if the error is that of the command.
  */
 export function sessionRefusal(reply: RespValue, isRetry: boolean): SessionRefusal | null {
@@ -41,8 +40,7 @@ export function sessionRefusal(reply: RespValue, isRetry: boolean): SessionRefus
   if (code === 'CANCELLED') return 'cancelled';
   if (code === 'REPLYTOOLONG' || code === 'ACKNOWLEDGED') return 'forgotten';
   if (isRetry && needsNewerNodes(reply.text)) return 'unsupported';
-  const isUnsupported = code === 'ONCEFULL' || isTooNew(reply.text, 'ONCE');
-  return isUnsupported ? 'unsupported' : null;
+  return code === 'ONCEFULL' ? 'unsupported' : null;
 }
 
 /** The session that new writes of a client use. It is replaced when it was not used for long, or when

@@ -1,17 +1,10 @@
-import { errorCode, lacksAtomic, undoneBy } from '../../protocol/errors.ts';
+import { errorCode, undoneBy } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Caller, commandError } from '../context/caller.ts';
-import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import { isFenced } from '../context/script.ts';
-import { ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { methodOf, sentBy } from '../requests/method-names.ts';
-import {
-  type ElementGuard,
-  type Guard,
-  repliesOf,
-  transactionRequest,
-} from '../requests/transaction.ts';
+import { sentBy } from '../requests/method-names.ts';
+import { type ElementGuard, type Guard, transactionRequest } from '../requests/transaction.ts';
 
 type Command = readonly Argument[];
 
@@ -28,8 +21,7 @@ interface Atomic {
 
 /**
  * Sends an ATOMIC transaction.
- * @returns null if nothing was applied, and the caller should try a simpler form: one without guards on
- *   elements if it has any, and otherwise one for a cluster below feature level 8
+ * @returns null if nothing was applied, and the caller should try again without the guards on elements
  */
 export async function atomic(
   caller: Caller,
@@ -43,7 +35,7 @@ export async function atomic(
   } catch (error) {
     const { refusal } = answer;
     if (refusal === null) throw error;
-    if (elements.length > 0 ? mayBeDueToGuards(refusal) : lacksAtomic(refusal)) return null;
+    if (elements.length > 0 && mayBeDueToGuards(refusal)) return null;
     const undone = undoneBy(refusal);
     if (undone === null) throw error;
     const command = commands[undone.place - 1]!;
@@ -52,23 +44,7 @@ export async function atomic(
   }
 }
 
-/** A cluster below feature level 9 refuses guards on elements. They also count for the limits on a
- *  transaction's length and work, and need room on a full disk. */
+/** Guards on elements count for the limits on a transaction's length and work, and need room on a full
+ *  disk. */
 const mayBeDueToGuards = (refusal: string): boolean =>
   undoneBy(refusal)?.isLimit ?? ['ERR', 'EXECABORT', 'MISCONF'].includes(errorCode(refusal));
-
-export const belowLevel8 = (feature: string): ReplyError =>
-  new ReplyError(
-    `ERR ${feature} needs feature level 8, so nothing was written: upgrade all nodes of the cluster`,
-  );
-
-/** Runs a command only if the cluster has atomic transactions. The type of its reply isn't checked. */
-export async function callAtLevel8<R = PlainReply>(
-  caller: Caller,
-  feature: string,
-  command: Command,
-): Promise<R> {
-  const reply = await atomic(caller, { commands: [command], method: methodOf(command) ?? feature });
-  if (reply === null) throw belowLevel8(feature);
-  return plainReply(repliesOf(reply)![0]!) as R;
-}

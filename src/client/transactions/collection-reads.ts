@@ -18,7 +18,7 @@ const LENGTH_MAX = 4 * 1024 * 1024;
 
 /**
  * What a run of a transaction has read of collections. Either `revisions` protects these reads, or
- * `wholeKeys` together with `elements`, which conflict less often but need feature level 9.
+ * `wholeKeys` together with `elements`, which conflict less often.
  */
 export class CollectionReads {
   /** The revision at each read. A key is listed twice if it changed in between. */

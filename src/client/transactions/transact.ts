@@ -27,6 +27,8 @@ export interface Transaction<T> {
   readonly method: string;
   /** The keys that `body` will read, if they are known. */
   readonly keys?: readonly Argument[];
+  /** Marks the transaction of a job. No lock of the program protects it, so no release waits for it. */
+  readonly isBackground?: true;
   /** The message of the `ConflictError`. */
   readonly conflict: string;
   body(run: TransactionRun): Promise<T>;
@@ -47,7 +49,10 @@ interface Called<T> {
 
 /** Runs a transaction until it commits. @throws ConflictError */
 export function transact<T>(caller: Caller, transaction: Transaction<T>): Promise<T> {
-  return caller.transaction(() => new Tries(caller, transaction).untilCommitted());
+  const tries = new Tries(caller, transaction);
+  const ended = caller.transaction(() => tries.untilCommitted());
+  if (!transaction.isBackground) caller.work.addTask(ended, () => tries.awaitsProgram);
+  return ended;
 }
 
 /** The tries of one transaction. */
@@ -64,6 +69,11 @@ class Tries<T> {
     this.transaction = transaction;
   }
 
+  /** Whether the transaction waits for its function, and not for the cluster. */
+  get awaitsProgram(): boolean {
+    return this.last?.awaitsProgram ?? false;
+  }
+
   async untilCommitted(): Promise<T> {
     const { caller, transaction } = this;
     const { conflict, keys } = transaction;
@@ -76,6 +86,9 @@ class Tries<T> {
       this.discard(true);
       const error = new ConflictError(conflict);
       throw typeof keys?.[0] === 'string' ? withKey(keys[0], error) : error;
+    } catch (error) {
+      this.last?.abandon();
+      throw error;
     } finally {
       this.last?.ended.resolve();
     }
@@ -145,7 +158,7 @@ class Tries<T> {
 
   private discard(isLast: boolean): void {
     if (this.open === null) return;
-    this.open.run.ended.resolve();
+    this.open.run.abandon();
     this.open = null;
     this.transaction.onConflict?.(isLast);
   }
@@ -166,8 +179,7 @@ async function finish<T>(
     if (isOutage(error) || (await run.isConsistent())) throw error;
     return null;
   }
-  await run.settle();
-  run.seal();
+  await run.seal();
   const committed = commit(run);
   onSent();
   return (await committed) ? { value } : null;

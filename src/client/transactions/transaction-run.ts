@@ -19,7 +19,7 @@ import {
   valueAndRevisionOf,
 } from '../requests/transaction.ts';
 import { KEYS_MAX } from '../values/values.ts';
-import { atomic, belowLevel8 } from './atomic.ts';
+import { atomic } from './atomic.ts';
 import { CollectionReads } from './collection-reads.ts';
 import { WrittenKeys } from './written-keys.ts';
 
@@ -29,8 +29,11 @@ export type Found = Guard & ValueAndRevision;
 /** Several keys as they all were at the same moment, by their names (`nameOf`). */
 export type KeysAtOnce = ReadonlyMap<string, Found>;
 
-const TOO_LATE =
-  'a write to a transaction was dropped, because its function had already returned. Await all that uses tx.';
+const AWAIT_ALL =
+  'Await all that uses tx: in place of forEach(async …), write a for loop or await Promise.all(…).';
+
+/** A function that is called but not awaited gets this many microtasks to use the transaction again. */
+const QUIET_TICKS = 16;
 
 /** One run of the function of a transaction or update: what it has read, and what it wants to write. */
 export class TransactionRun {
@@ -45,7 +48,7 @@ export class TransactionRun {
   private readonly found = new Map<string, Found>();
   private readonly commands: (readonly Argument[])[] = [];
   private readonly queried = new CollectionReads();
-  /** The reads of collections and the asynchronous schemas, which the commit has to wait for. */
+  /** The checks of writes, such as asynchronous schemas, which the commit has to wait for. */
   private readonly pending: Promise<unknown>[] = [];
   private readonly written = new WrittenKeys();
   /** The commands that check that a lock or job is still held, each with the error to throw if it is
@@ -53,12 +56,13 @@ export class TransactionRun {
   private readonly fences = new Map<readonly Argument[], () => Error>();
   /** The checks of locks that only read, and so can also be sent on their own. */
   private readonly requirements: (readonly Argument[])[] = [];
-  /** The name of a used feature that needs an atomic commit, for the error on older clusters; null if
-   *  none. */
-  private needsAtomic: string | null = null;
   /** The result of `keysWithTtl`. It is read once, so that later tries fit between two renewals. */
   private expiring: ReadonlySet<string> | null = null;
-  private isSealed = false;
+  /** `sealed`: the writes may have been sent. `void`: none was, and none will be. */
+  private state: 'open' | 'sealed' | 'void' = 'open';
+  private pendingReads = 0;
+  /** Rises whenever the function uses the transaction, or a read ends. */
+  private uses = 0;
 
   constructor(caller: Caller, method = 'db.transaction', prefetched: KeysAtOnce = new Map()) {
     this.caller = caller;
@@ -111,7 +115,9 @@ export class TransactionRun {
     const names = [...this.found.keys()];
     const commands = Array.from(this.found.values(), ({ key }) => ['PTTL', key]);
     try {
-      const ttls = (await this.caller.atOnce(this.method, commands)).map(plainReply);
+      const ttls = (await this.caller.atOnce(this.method, commands)).map((reply) =>
+        plainReply(reply),
+      );
       return new Set(names.filter((_, i) => Number(ttls[i]) >= 0));
     } catch (error) {
       if (error instanceof ReplyError) return new Set();
@@ -128,6 +134,23 @@ export class TransactionRun {
       // A read that fails is forgotten, so that the key can be read again.
       reading.catch(() => this.reads.delete(name));
     }
+    return this.tracked(reading);
+  }
+
+  /** Whether the function runs, and waits for something other than its reads. */
+  get awaitsProgram(): boolean {
+    return this.state === 'open' && this.pendingReads === 0;
+  }
+
+  /** Notes a read that must end before the function does. */
+  tracked<T>(reading: Promise<T>): Promise<T> {
+    const ended = () => {
+      this.pendingReads--;
+      this.uses++;
+    };
+    this.pendingReads++;
+    this.uses++;
+    reading.then(ended, ended);
     return reading;
   }
 
@@ -144,15 +167,11 @@ export class TransactionRun {
    * Reads from a collection. What was read must not change before the commit.
    * @throws UsageError if this transaction has written that part, because the read wouldn't see it
    */
-  query<R>(key: string, command: readonly Argument[]): Promise<R> {
-    const reading = this.fetchFrom(key, command);
-    // The commit ignores a failure of this read, because the code that started it gets the error and may
-    // catch it.
-    this.pending.push(reading.catch(() => {}));
-    return reading as Promise<R>;
+  query(key: string, command: readonly Argument[]): Promise<RespValue> {
+    return this.tracked(this.fetchFrom(key, command));
   }
 
-  private async fetchFrom(key: string, command: readonly Argument[]): Promise<unknown> {
+  private async fetchFrom(key: string, command: readonly Argument[]): Promise<RespValue> {
     if (this.written.affects(command)) {
       throw new UsageError(
         `a transaction has to read the collection ${key} before it writes it: afterwards, it can only read single fields or members that it hasn't written`,
@@ -163,18 +182,23 @@ export class TransactionRun {
       .catch((error: unknown) => {
         throw withoutDoubt(error);
       });
-    const [[revision], reply] = replies.map(plainReply) as [[number], unknown];
+    const [revision] = plainReply(replies[0]!) as [number];
     this.queried.add({ key, revision }, command, replies[1]!);
-    return reply;
+    return replies[1]!;
   }
 
-  /** Adds a command or script to the commit. If it fails there, all other writes are undone. */
+  /**
+   * Adds a command or script to the commit. If it fails there, all other writes are undone. A write to a
+   * run that has failed is dropped like its other writes, because the program gets that failure.
+   * @throws UsageError if the run has committed, or is about to
+   */
   write(command: readonly Argument[]): void {
-    if (this.isSealed) this.caller.warnOnce(TOO_LATE, TOO_LATE);
-    else {
-      this.commands.push(command);
-      this.written.add(command);
-    }
+    if (this.state === 'sealed')
+      throw new UsageError(`the transaction has ended without this write. ${AWAIT_ALL}`);
+    if (this.state === 'void') return;
+    this.uses++;
+    this.commands.push(command);
+    this.written.add(command);
   }
 
   /** Adds a write to a collection or queue (`tx.in`), together with its schema check. */
@@ -186,7 +210,6 @@ export class TransactionRun {
   /** Makes the commit wait for the schema check of a write. If the check rejects, so does the
    *  transaction, and nothing is written. */
   checkBeforeCommit(check: Promise<unknown> | undefined): void {
-    this.needsAtomic ??= 'tx.in';
     check?.catch(() => {});
     if (check !== undefined) this.pending.push(check);
   }
@@ -195,7 +218,6 @@ export class TransactionRun {
    *  undone and throws `lost()`. */
   fence(command: readonly Argument[], lost: () => Error): void {
     this.write(command);
-    this.needsAtomic ??= 'tx.require';
     this.fences.set(command, lost);
   }
 
@@ -206,16 +228,29 @@ export class TransactionRun {
     this.requirements.push(command);
   }
 
-  /** Stops accepting writes. A late write doesn't throw, because it comes from code that nothing
-   *  awaits. */
-  seal(): void {
-    this.isSealed = true;
+  /**
+   * Ends the writes, once the function has returned. Work that belongs to a transaction ends before it
+   * does, or the whole fails. It can't be waited for, because nothing shows when its last write has come.
+   * @throws UsageError if a read is pending; the error of a check
+   */
+  async seal(): Promise<void> {
+    for (let uses = -1, checked = 0; uses !== this.uses; ) {
+      uses = this.uses;
+      for (let tick = 0; tick < QUIET_TICKS; tick++) await null;
+      if (this.pendingReads > 0) {
+        throw new UsageError(
+          `nothing was written, because the function of the transaction returned during a read. ${AWAIT_ALL}`,
+        );
+      }
+      while (checked < this.pending.length) await this.pending[checked++];
+    }
+    this.state = 'sealed';
   }
 
-  /** Waits for the reads that the function has started but not awaited, and for the schemas. */
-  async settle(): Promise<void> {
-    await Promise.all(this.reads.values());
-    for (const pending of this.pending) await pending;
+  /** Notes that this run has failed or conflicted. */
+  abandon(): void {
+    this.state = 'void';
+    this.ended.resolve();
   }
 
   /**
@@ -225,20 +260,18 @@ export class TransactionRun {
   async commit(): Promise<boolean> {
     const { caller, commands, fences, guards } = this;
     if (commands.length === 0) return await this.isConsistent();
-    // A single command that fails has changed nothing, so it needs no undo, unless it is a script.
-    const mayNeedUndo =
-      this.needsAtomic !== null || commands.length > 1 || /^eval/i.test(String(commands[0]![0]));
     let reply = this.queried.elements.length > 0 ? await this.sendWithElements(commands) : null;
-    if (mayNeedUndo)
-      reply ??= await atomic(caller, { commands, fences, guards, method: this.method });
-    if (reply === null && this.needsAtomic !== null) throw belowLevel8(this.needsAtomic);
-    reply ??= await caller.command(sentBy(this.method, transactionRequest(commands, guards)));
+    // A single command that fails has changed nothing, so it needs no undo, unless it is a script.
+    reply ??=
+      commands.length > 1 || /^eval/i.test(String(commands[0]![0]))
+        ? (await atomic(caller, { commands, fences, guards, method: this.method }))!
+        : await caller.command(sentBy(this.method, transactionRequest(commands, guards)));
     const replies = repliesOf(reply);
     if (replies === null) {
       await this.checkRequirements();
       return false;
     }
-    checkReplies(commands, replies, mayNeedUndo);
+    checkReplies(commands, replies);
     return true;
   }
 

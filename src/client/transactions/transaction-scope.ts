@@ -1,16 +1,19 @@
 import { utf8Decode, utf8Encode } from '../../base/bytes/utf8.ts';
+import { ANY, limitArguments } from '../context/argument-counts.ts';
 import { argumentOf, keyOf, nameOf, type Plain } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
+import { storedText } from '../context/codec.ts';
+import { checkedOptions } from '../context/option-check.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { UsageError } from '../errors.ts';
 import { type Held, requirementOf } from '../lock/lock.ts';
-import { type SetOptions, wordsOf } from '../values/values.ts';
+import { type SetOptions, TTL_OPTIONS, type TtlOptions, wordsOf } from '../values/values.ts';
 import { checkSameCluster } from './same-cluster.ts';
 import type { TransactionRun } from './transaction-run.ts';
 
 /** A map, collection or queue. @typeParam View what `tx.in` returns for it */
 export interface Transactional<View> {
-  /** @deprecated Internal: use `tx.in`. */
+  /** For `tx.in`. @internal */
   viewIn(run: TransactionRun, scope: TransactionScope): View;
 }
 
@@ -31,8 +34,9 @@ export class TransactionScope {
 
   /** Reads a value, including this transaction's own writes. @returns null if the key doesn't exist */
   async get(key: Plain): Promise<string | null> {
-    const bytes = await this.getBytes(key);
-    return bytes === null ? null : utf8Decode(bytes);
+    const given = keyOf(key);
+    const bytes = await this.getBytes(given);
+    return bytes === null ? null : storedText(bytes, given);
   }
 
   /** Like `get`, but returns bytes. */
@@ -46,10 +50,15 @@ export class TransactionScope {
   }
 
   /** Writes a value when the transaction commits. */
-  set(key: Plain, value: Plain, options: Pick<SetOptions, 'ttl' | 'keepTtl'> = {}): void {
+  set(key: Plain, value: Plain, options?: TtlOptions): void {
+    this.store(key, value, checkedOptions('set in a transaction', options, TTL_OPTIONS));
+  }
+
+  /** `set` with checked options. @internal */
+  store(key: Plain, value: Plain, options: SetOptions): void {
     const argument = argumentOf(value, 'the value');
     const given = keyOf(key);
-    this.run.write(['SET', given, argument, ...wordsOf(this.caller, options)]);
+    this.run.write(['SET', given, argument, ...wordsOf(options)]);
     this.effects.set(nameOf(given), typeof argument === 'string' ? utf8Encode(argument) : argument);
   }
 
@@ -117,13 +126,19 @@ export class TransactionScope {
     if (other !== this.caller)
       this.run.checkBeforeCommit(checkSameCluster(this.caller, other, what));
   }
-
-  /** @deprecated Internal: a transaction commits when its function returns. */
-  async commit(): Promise<boolean> {
-    await this.run.settle();
-    return await this.run.commit();
-  }
 }
+
+limitArguments('tx', TransactionScope.prototype, {
+  get: 1,
+  getBytes: 1,
+  set: 3,
+  increment: 2,
+  delete: 1,
+  expire: 2,
+  in: 1,
+  require: 1,
+  store: ANY,
+});
 
 /**
  * Computes the value that a pending increment will give.

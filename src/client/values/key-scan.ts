@@ -66,7 +66,7 @@ export async function* keysWith(
     yield wanted(first.value);
     return yield* sorted;
   }
-  // The cluster is below feature level 10, or the user's rules allow no sorted scan.
+  // The user's rules allow no sorted scan.
   const all = await caller.ask(['KEYS', pattern]).then(listIn).catch(nullIfRefused);
   if (all !== null) return yield wanted(bytesIn(all));
   const unsorted = pages(caller, '0', ['MATCH', pattern], SCAN_COUNT);

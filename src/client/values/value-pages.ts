@@ -5,7 +5,6 @@ import type { Argument } from '../requests/argument.ts';
 import { sentBy } from '../requests/method-names.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import { type KeyRange, keysWith, nullIfRefused } from './key-scan.ts';
-import { textKeysIn } from './page-options.ts';
 import { halvesOf, KEYS_MAX, mayBeTooLong } from './values.ts';
 
 const PAGE_BYTES_MIN = 256 * 1024;
@@ -73,8 +72,7 @@ export class ValuePages {
     let left = range.limit;
     // Keys without a value don't count towards the limit. After many of them, more keys are read ahead.
     let skipped = 0;
-    for await (const names of keysWith(this.caller, prefix, range)) {
-      const keys = textKeysIn(this.caller, range, names);
+    for await (const keys of keysWith(this.caller, prefix, range)) {
       for await (const entries of this.of(keys, () => left + skipped)) {
         const page: Page = [];
         for (const { key, value } of entries) if (value !== null) page.push([key, value]);

@@ -1,37 +1,55 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { argumentOf, checkOptions, keyOf, listOf, type Plain } from '../context/arguments.ts';
+import { limitArguments } from '../context/argument-counts.ts';
+import { argumentOf, keyOf, listOf, type Plain } from '../context/arguments.ts';
 import { bytesIn, type Caller, countIn, listIn } from '../context/caller.ts';
 import { asText, type Codec } from '../context/codec.ts';
 import { amountOf, sumIn } from '../context/exact-numbers.ts';
-import { anyValue, duration, type OptionRules, revision } from '../context/option-check.ts';
+import {
+  checkedOptions,
+  condition,
+  flag,
+  type OptionRules,
+  orNull,
+  revision,
+} from '../context/option-check.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysWith } from './key-scan.ts';
-import { copiedOptions, type PageOptions, rangeOf, textKeysIn } from './page-options.ts';
+import { copiedOptions, type PageOptions, rangeOf } from './page-options.ts';
 
-/** The conditions of a write, and the TTL of its value. */
+/** The conditions of a write, and the TTL of its value. A condition that is undefined is an error. */
 export interface SetOptions {
   /** The key expires after this time. Default: never. */
   readonly ttl?: Duration | undefined;
   /** Keeps the key's current TTL instead of removing it. */
   readonly keepTtl?: boolean | undefined;
   /** Writes only if the key doesn't exist. */
-  readonly ifAbsent?: boolean | undefined;
+  readonly ifAbsent?: boolean;
   /** Writes or deletes only if the key has this value. */
-  readonly ifValue?: Plain | undefined;
+  readonly ifValue?: Plain;
   /** Writes or deletes only if the key still has this revision, which `entry` returns. */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
 }
 
 /** The options of `delete`. */
 export type DeleteOptions = Pick<SetOptions, 'ifValue' | 'ifRevision'>;
 
-const DELETE_OPTIONS: OptionRules<DeleteOptions> = { ifValue: argumentOf, ifRevision: revision };
-const SET_OPTIONS: OptionRules<SetOptions> = {
-  ttl: duration,
-  keepTtl: anyValue,
-  ifAbsent: anyValue,
+/** The options of a write in a transaction, where the reads take the place of conditions. @inline */
+export type TtlOptions = Pick<SetOptions, 'ttl' | 'keepTtl'>;
+
+export const DELETE_OPTIONS: OptionRules<DeleteOptions> = {
+  ifValue: condition(argumentOf),
+  ifRevision: condition(revision),
+};
+/** A `ttl` of null is refused, because it could mean the TTL of a map, or none. */
+export const TTL_OPTIONS: OptionRules<TtlOptions> = {
+  ttl: (value, name) => msOf(value as Duration, name),
+  keepTtl: orNull(flag),
+};
+export const SET_OPTIONS: OptionRules<SetOptions> = {
+  ...TTL_OPTIONS,
+  ifAbsent: condition(flag),
   ...DELETE_OPTIONS,
 };
 
@@ -61,9 +79,11 @@ export class Values<V> {
     this.codec = codec;
   }
 
-  /** Reads a value. @returns null if the key doesn't exist */
+  /** Reads a value. @returns null if the key doesn't exist @throws UsageError if text isn't UTF-8 */
   async get(key: Plain): Promise<V | null> {
-    return this.decoded(bytesIn(await this.caller.ask(['GET', keyOf(key)])));
+    const given = keyOf(key);
+    const bytes = bytesIn(await this.caller.ask(['GET', given]));
+    return bytes === null ? null : this.codec.decode(bytes, given);
   }
 
   /**
@@ -71,10 +91,13 @@ export class Values<V> {
    * @returns one for each key, in the same order; null for a missing key
    */
   async getMany(keys: readonly Plain[]): Promise<(V | null)[]> {
-    const replies = await Promise.all(
-      pages(listOf(keys, 'the keys')).map((page) => this.valuesOf(page)),
-    );
-    return replies.flat().map((reply) => this.valueOf(reply));
+    const given = Array.from(listOf(keys, 'the keys'), (key) => keyOf(key));
+    const replies = await Promise.all(pages(given).map((page) => this.valuesOf(page)));
+    return replies
+      .flat()
+      .map((reply, i) =>
+        reply.kind === 'bulk' ? this.codec.decode(reply.bytes, given[i]!) : null,
+      );
   }
 
   private async valuesOf(page: readonly Argument[]): Promise<readonly RespValue[]> {
@@ -91,7 +114,7 @@ export class Values<V> {
   /** Writes a value. @returns false if a condition didn't hold, and nothing was written */
   async set(key: Plain, value: Plain, options?: SetOptions): Promise<boolean> {
     const args = ['SET', keyOf(key), this.codec.encode(value, 'the value')];
-    if (options !== undefined) args.push(...wordsOf(this.caller, options));
+    if (options !== undefined) args.push(...wordsOf(checkedOptions('set', options, SET_OPTIONS)));
     return (await this.caller.ask(args)).take().value.kind !== 'null';
   }
 
@@ -107,9 +130,9 @@ export class Values<V> {
 
   /** Deletes a key. @returns true if the key existed and the conditions held */
   async delete(key: Plain, options: DeleteOptions = {}): Promise<boolean> {
-    const condition = conditionOf(this.caller.options.check('delete', options, DELETE_OPTIONS));
-    const name = condition.length === 0 ? 'DEL' : 'DELEX';
-    return countIn(await this.caller.ask([name, keyOf(key), ...condition])) === 1;
+    const comparison = conditionOf(checkedOptions('delete', options, DELETE_OPTIONS));
+    const name = comparison.length === 0 ? 'DEL' : 'DELEX';
+    return countIn(await this.caller.ask([name, keyOf(key), ...comparison])) === 1;
   }
 
   /** Gives the key a new TTL; null removes it. @returns whether the key exists */
@@ -127,15 +150,16 @@ export class Values<V> {
 
   /** Reads a value with its revision and expiry. @returns null if the key doesn't exist */
   async entry(key: Plain): Promise<Entry<V> | null> {
+    const given = keyOf(key);
     const [found, expiry] = await this.caller.atOnce('db.entry', [
-      ['GETREV', keyOf(key)],
-      ['PEXPIRETIME', keyOf(key)],
+      ['GETREV', given],
+      ['PEXPIRETIME', given],
     ]);
     const [value, revision] = found?.kind === 'array' ? found.items : [];
     if (value?.kind !== 'bulk' || revision?.kind !== 'integer') return null;
     const expiresAtMs = expiry?.kind === 'integer' ? Number(expiry.value) : -1;
     return {
-      value: this.codec.decode(value.bytes),
+      value: this.codec.decode(value.bytes, given),
       revision: Number(revision.value),
       expiresAt: expiresAtMs < 0 ? null : expiresAtMs,
     };
@@ -158,25 +182,27 @@ export class Values<V> {
     options?: PageOptions<Plain>,
   ): AsyncGenerator<V, void, undefined> {
     const given = argumentOf(prefix, 'the prefix');
-    const range = rangeOf(this.caller, 'keys', options, (after) => argumentOf(after, 'after'));
-    const isText = Object.is(this.codec, asText);
+    const range = rangeOf('keys', options, (after) => argumentOf(after, 'after'));
     let left = range.limit;
     for await (const page of keysWith(this.caller, given, range)) {
-      for (const key of isText ? textKeysIn(this.caller, range, page) : page) {
-        yield this.codec.decode(key);
+      for (const key of page) {
+        yield this.codec.decodeKey(key);
         if (--left === 0) return;
       }
     }
   }
-
-  private valueOf(reply: RespValue): V | null {
-    return this.decoded(reply.kind === 'bulk' ? reply.bytes : null);
-  }
-
-  private decoded(bytes: Uint8Array | null): V | null {
-    return bytes === null ? null : this.codec.decode(bytes);
-  }
 }
+
+limitArguments('db', Values.prototype, {
+  get: 1,
+  getMany: 1,
+  set: 3,
+  increment: 2,
+  delete: 2,
+  expire: 2,
+  entry: 1,
+  keys: 2,
+});
 
 /**
  * Whether the error may mean that the values are too long for one reply, so that fewer keys could work.
@@ -189,26 +215,24 @@ export function halvesOf<T>(page: readonly T[]): readonly (readonly T[])[] {
   return [page.slice(0, middle), page.slice(middle)];
 }
 
-function pages(keys: readonly Plain[]): Argument[][] {
+function pages(keys: readonly Argument[]): Argument[][] {
   const found: Argument[][] = [];
   for (let at = 0; at < keys.length; at += KEYS_MAX) {
-    found.push(keys.slice(at, at + KEYS_MAX).map((key) => keyOf(key)));
+    found.push(keys.slice(at, at + KEYS_MAX));
   }
   return found;
 }
 
-/** Converts options to the arguments of SET. @throws UsageError */
-export function wordsOf(caller: Caller, given: SetOptions): readonly Argument[] {
-  checkOptions(given, SET_OPTIONS);
-  const options = caller.options.check('set', given, SET_OPTIONS);
+/** Converts checked options to the arguments of SET. @throws UsageError */
+export function wordsOf(options: SetOptions): readonly Argument[] {
   const { ifAbsent = false, keepTtl = false, ttl } = options;
-  const condition = conditionOf(options);
-  if (ifAbsent && condition.length > 0) {
+  const comparison = conditionOf(options);
+  if (ifAbsent && comparison.length > 0) {
     throw new UsageError('ifAbsent excludes ifValue and ifRevision');
   }
   if (keepTtl && ttl !== undefined) throw new UsageError('keepTtl excludes ttl');
   return [
-    ...(ifAbsent ? ['NX'] : condition),
+    ...(ifAbsent ? ['NX'] : comparison),
     ...(keepTtl ? ['KEEPTTL'] : []),
     ...(ttl === undefined ? [] : ['PX', String(msOf(ttl, 'ttl'))]),
   ];

@@ -18,6 +18,7 @@ const noKey = error('NOPERM No permissions to access a key');
 const noChannel = error('NOPERM No permissions to access a channel');
 const noCommand = (user: string, { name }: Pick<PermissionsInfo, 'name'>): ErrorReply =>
   error(`NOPERM User ${user} has no permissions to run the '${name}' command`);
+const CHANGES = { name: 'changes', group: 'generic', flags: ['readonly', 'blocking'] } as const;
 const NO_COMMAND = /^NOPERM User (\S+) has no permissions to run the '([^']+)' command$/;
 
 /** Reads from an error reply which user lacks the permission for which command. Null for other errors. */
@@ -64,6 +65,8 @@ export function permissionRefusal(
   if (name === 'indb' || name === 'once' || name === 'reads') return null;
   if (name === 'explain' && !isWord(args[1]!, 'recent')) return null;
   if (name === 'select' && allowsDatabase(permissions, byteString(args[1]!))) return null;
+  // A feed's position is valid only in one cluster, so its reader must be able to tell clusters apart.
+  if (name === 'cluster|myid' && permissions.mayRun(CHANGES)) return null;
   if (!permissions.mayRun(info)) return noCommand(user, info);
   return accessRefusal(permissions, info, args, level);
 }

@@ -1,6 +1,7 @@
 import { nodeId } from '../../base/log/ids.ts';
 import { databaseNumber } from '../../client/cluster-url.ts';
 import type { DatabaseHost } from '../../client/context/caller.ts';
+import { checkedOptions, duration, flag } from '../../client/context/option-check.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';
 import { type Duration, msOf } from '../../client/duration.ts';
 import { UsageError } from '../../client/errors.ts';
@@ -119,13 +120,9 @@ export class SimulatedCluster {
   }
 
   /** Creates a client of the cluster, like the one that `connect` of the package returns. */
-  connect({
-    timeout = DEADLINE,
-    database = 0,
-  }: {
-    readonly timeout?: Duration;
-    readonly database?: number;
-  } = {}): Database {
+  connect(options: { readonly timeout?: Duration; readonly database?: number } = {}): Database {
+    const rules = { timeout: duration, database: databaseNumber };
+    const { timeout = DEADLINE, database = 0 } = checkedOptions('connect', options, rules);
     const name = `client${this.databases.length + 1}`;
     const process = new SimProcess(this.scheduler, {
       ran: () => {
@@ -148,7 +145,7 @@ export class SimulatedCluster {
         ...reports,
         inOwnContext: (run) => inOwnContext(() => this.lost.inBackground(run)),
       },
-      database: databaseNumber(database),
+      database,
     };
     const deadlineMs = msOf(timeout, 'timeout');
     const client = new LossyClient(this.lost, transport, {
@@ -193,8 +190,8 @@ export class SimulatedCluster {
    * Advances the simulated time of the cluster and its clients. It doesn't wait in real time. If there
    * are workers or schedules, it goes on a little, so that they can run what is due at the end.
    */
-  async advance(duration: Duration): Promise<void> {
-    const ms = msOf(duration, 'the duration');
+  async advance(time: Duration): Promise<void> {
+    const ms = msOf(time, 'the duration');
     await this.pass(ms);
     const { pending, scheduler } = this;
     if (!pending.hasWorkers) return;
@@ -235,7 +232,8 @@ export class SimulatedCluster {
   }
 
   /** Cuts a node off from the other nodes and, unless `clients` is false, from all clients. */
-  cutOff(node: NodeChoice, { clients = true }: { readonly clients?: boolean } = {}): string {
+  cutOff(node: NodeChoice, options: { readonly clients?: boolean } = {}): string {
+    const { clients = true } = checkedOptions('cutOff', options, { clients: flag });
     return this.act(node, ({ member }) => {
       this.hasCuts = true;
       for (const { host } of this.peersOf(member, clients)) this.network.cut(member.host, host);

@@ -43,7 +43,7 @@ export class FakeCluster {
     if (!holds) return args.includes('GET') ? before : NULL;
     this.revision++;
     this.value = args[0]!;
-    this.expiresAtMs = performance.now() + Number(args.at(-1));
+    this.expiresAtMs = performance.now() + Number(args[args.indexOf('PX') + 1]);
     return args.includes('GET') ? before : OK;
   }
 }

@@ -12,7 +12,7 @@ const node = new OneNode();
 const never = () => new Promise<never>(() => {});
 /** The number of timers that are set on the simulated clock of a client. */
 const timersOf = (db: Database): number =>
-  (db.map('').clock as unknown as { timers: Set<unknown> }).timers.size;
+  (db['client'].transport.clock as unknown as { timers: Set<unknown> }).timers.size;
 
 describe('close', () => {
   it('leaves no timer, whatever the client was doing', { skip: slow }, async () => {

@@ -8,7 +8,7 @@ import {
   UsageError,
 } from '../../../src/api/index.ts';
 import { slow } from '../../amount.ts';
-import { allKeys, belowLevel8 } from '../jobs/helpers.ts';
+import { allKeys } from '../jobs/helpers.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -84,21 +84,6 @@ describe('collections', () => {
       await assert.rejects(db.sortedSet('z').size(wrong), UsageError);
       await assert.rejects(db.queue('q').add(1, wrong), UsageError);
     }
-  });
-
-  it('an argument that is ignored causes one warning', { skip: slow }, async () => {
-    const { cluster, warnings } = await start();
-    const db = cluster.connect();
-    const [list, hash] = [db.list('l'), db.hash('h')];
-    await list.pop();
-    for (const count of [2, 3]) await Reflect.apply(list.pop, list, [count]);
-    await Reflect.apply(list.shift, list, [{ wait: '5s' }]);
-    await Reflect.apply(hash.set, hash, ['a', 1, { ttl: '5s' }]);
-    await db.sortedSet('z').size({ from: 1 } as never);
-    assert.deepEqual(
-      warnings.map((text) => /(\w+) ignores/.exec(text)?.[1]),
-      ['pop', 'shift', 'set', 'size'],
-    );
   });
 
   it('a hash adds whole numbers to fractions, is exact, and applies no schema to the sum', {
@@ -370,19 +355,4 @@ describe('tx.require', () => {
       assert.deepEqual([runs, await db.get('written')], [1, null]);
     });
   }
-
-  it('is refused below feature level 8, as tx.in is', { skip: slow }, async () => {
-    const db = (await start()).cluster.connect();
-    const lock = await db.lock('lock');
-    belowLevel8(db);
-    await assert.rejects(
-      db.transaction((tx) => tx.require(lock)),
-      /tx.require needs feature level 8/,
-    );
-    await assert.rejects(
-      db.transaction((tx) => tx.in(db.map('m:')).set('a', 1)),
-      /tx.in needs feature level 8/,
-    );
-    assert.deepEqual(await allKeys(db), ['lock']);
-  });
 });

@@ -140,8 +140,8 @@ describe('plain values', () => {
     const db = node.connect();
     const nothing = undefined as never;
     const wrong: readonly (readonly [() => unknown, RegExp])[] = [
-      [() => db.set('u', 1, 'EX' as never), /the options must be an object .* not "EX"/],
-      [() => db.set('u', 1, { EX: 60 } as never), /no option EX: use ttl/],
+      [() => db.set('u', 1, 'EX' as never), /must be a plain object, not "EX". Use ttl/],
+      [() => db.set('u', 1, { EX: 60 } as never), /no option EX. Use ttl/],
       [() => db.set('u', 1, { ifRevision: 'x' as never }), /ifRevision must be a revision/],
       [() => db.getMany('u' as never), /the keys must be a list, not "u"/],
       [() => db.command('GET u' as never), /the command must be a list/],
@@ -164,8 +164,6 @@ describe('plain values', () => {
         return error instanceof UsageError;
       });
     }
-    // What no client has as an option may be there for another reason.
-    assert.equal(await db.set('u', 1, { ttl: '1h', owner: 'me' } as never), true);
   });
 });
 

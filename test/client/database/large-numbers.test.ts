@@ -47,9 +47,11 @@ describe('a number beyond 2^53', () => {
       const stored = `{"n":1,"large":${large}}`;
       await db.set('k', stored);
       const raised = map.update('k', (old) => ({ ...old, n: 2 }));
-      await assert.rejects(raised, { code: 'USAGE', message: /400, which a JavaScript number/ });
+      await assert.rejects(raised, {
+        code: 'USAGE',
+        message: /400 in value.large, which a JavaScript number/,
+      });
       assert.equal(await db.get('k'), stored);
-      assert.deepEqual(await map.update('k', () => ({ n: 2 })), { n: 2 });
     }
     await db.set('k', '{"n":1,"a":1e300,"b":"1e400","c":null}');
     await map.update('k', (old) => ({ ...old, n: 2 }));

@@ -58,12 +58,6 @@ describe('an option', () => {
     assert.deepEqual([await db.get('n'), warnings], ['1', []]);
   });
 
-  it('that is passed without an object causes a warning', { skip: slow }, async () => {
-    const { cluster, warnings } = await start();
-    await cluster.connect().withLock('lock', '1h' as never, run);
-    assert.deepEqual(warnings, ['lock ignores its options, because they are not an object.']);
-  });
-
   it('of connect is checked', () => {
     for (const wrong of [{ user: {}, password: 'a' }, { password: {} }, { tls: null }]) {
       assert.throws(() => connect('127.0.0.1:1', wrong as never), UsageError);
@@ -79,6 +73,6 @@ describe('an option', () => {
     }
     const withoutSignal = client.command(['INCR', 'n'], { signal: null } as never);
     await assert.rejects(withoutSignal, { code: 'UNAVAILABLE' });
-    await assert.rejects(client.changes('', { signal: {} } as never).next(), UsageError);
+    assert.throws(() => client.changes('', { signal: {} } as never), UsageError);
   });
 });

@@ -44,14 +44,18 @@ describe('a listing with after and limit', { skip: slow }, () => {
   }
 
   it('checks and copies its options', async () => {
-    const { cluster, warnings } = await start({ nodes: 1 });
+    const { cluster } = await start({ nodes: 1 });
     const db = cluster.connect();
-    for (const wrong of [{ limit: 0 }, { limit: '2' }, { limit: 1.5 }, { after: {} }]) {
+    for (const wrong of [
+      { limit: 0 },
+      { limit: '2' },
+      { limit: 1.5 },
+      { after: {} },
+      { offset: 1 },
+    ]) {
       await assert.rejects(all(db.keys('', wrong as never)), UsageError);
       await assert.rejects(all(db.map('').entries(wrong as never)), UsageError);
     }
-    await all(db.map('').entries({ offset: 1 } as never));
-    assert.match(warnings.join(), /entries ignores the unknown option offset/);
     for (const byte of [200, 201, 202]) await db.set(Uint8Array.of(byte), 1);
     const options = { after: Uint8Array.of(200), limit: 1 };
     const keys = db.bytes.keys('', options);
@@ -88,21 +92,6 @@ describe('a listing with after and limit', { skip: slow }, () => {
       const map = db.map('m:', { schema: () => Promise.reject(thrown) });
       await assert.rejects(all(map.entries()), (error) => error === thrown);
     }
-  });
-
-  it("skips keys that aren't UTF-8, because their text can't serve as after", async () => {
-    const { cluster, warnings } = await start({ nodes: 1 });
-    const db = cluster.connect();
-    const texts = ['a', 'é', '\ufffd'];
-    for (const key of [...texts, Uint8Array.of(0x80), Uint8Array.of(0xff)]) await db.set(key, 1);
-    for (const [i, after] of [null, ...texts].entries()) {
-      const [options, keys] = [{ after, limit: 1 }, texts.slice(i, i + 1)];
-      assert.deepEqual(await all(db.keys('', options)), keys);
-      assert.deepEqual([...new Map(await all(db.map('').entries(options))).keys()], keys);
-    }
-    assert.match(warnings.join(), /aren't UTF-8/);
-    assert.equal((await all(db.bytes.keys('', { limit: 9 }))).length, 5);
-    assert.equal((await all(db.keys())).length, 5);
   });
 
   for (const rules of ['+@all', '-@all +scan +mget +mset']) {

@@ -182,15 +182,15 @@ describe('an update with a schema', () => {
     }
   });
 
-  it('warns of a change of a computed field, but not of its source', async () => {
+  it('refuses a change of a computed field, but not of its source', async () => {
     const map = db.map('', { schema: (({ n }) => ({ n, twice: 2 * n })) as Convert });
     await map.set('k', { n: 0 });
-    const { length } = world.warnings;
     await map.update('k', count);
-    assert.equal(world.warnings.length, length);
-    await map.update('k', () => ({ n: 2, twice: 0 }));
-    assert.deepEqual(await map.get('k'), { n: 2, twice: 4 });
-    assert.match(world.warnings[length]!, /ignores twice/);
+    await assert.rejects(
+      map.update('k', () => ({ n: 2, twice: 0 })),
+      /ignores twice/,
+    );
+    assert.deepEqual(await map.get('k'), { n: 1, twice: 2 });
   });
 
   it('refuses a value that would drift', async () => {

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import {
   connect,
@@ -10,7 +8,6 @@ import {
   UsageError,
 } from '../../../src/api/index.ts';
 import { slow } from '../../amount.ts';
-import { ROOT } from '../../structure/sources.ts';
 import { ONE_NODE_IF_QUICK, worlds } from '../test-world.ts';
 
 const start = worlds(ONE_NODE_IF_QUICK);
@@ -34,16 +31,6 @@ describe('a mistake of the program', () => {
         UsageError,
       );
     }
-  });
-
-  it('is one warning if it writes to a transaction that has ended', async () => {
-    const { cluster, warnings } = await start();
-    const db = cluster.connect();
-    const tx = await db.transaction((scope) => scope);
-    tx.set('late', 1);
-    tx.increment('late');
-    assert.deepEqual([await db.get('late'), warnings.length], [null, 1]);
-    assert.match(warnings[0]!, /was dropped/);
   });
 
   it('is a warning if an asynchronous listener rejects', { skip: slow }, async () => {
@@ -90,12 +77,6 @@ describe('a message', () => {
       await assert.rejects(call(), { command, message: new RegExp(`^${method} a`) });
   });
 
-  it('recommends ttl for expireIn', async () => {
-    const { cluster, warnings } = await start({ nodes: 1 });
-    await cluster.connect().set('a', 1, { expireIn: 5 } as never);
-    assert.match(warnings.join(), /expireIn.* use ttl/);
-  });
-
   it('shows how to pass a host and a port', () => {
     const refusal = { code: 'USAGE', message: /connect\('db1:7001/ };
     assert.throws(() => connect({ host: '127.0.0.1', port: 1 } as never), refusal);
@@ -122,16 +103,16 @@ describe('a schema', () => {
     for (const validate of [number, async (value: unknown) => number(value)]) {
       const numbers = db.map<number>('n:', { schema: schemaOf(validate) });
       await numbers.set('1', 1);
-      await assert.rejects(numbers.set('1', Number.NaN), /must be a number/);
+      await assert.rejects(numbers.set('1', new Date(0) as never), /must be a number/);
       await assert.rejects(
-        numbers.update('1', () => Number.NaN),
+        numbers.update('1', () => new Date(0) as never),
         /must be a number/,
       );
       assert.equal(await numbers.get('1'), 1);
     }
   });
 
-  it('that only checks causes one warning, and no update builds on its result', {
+  it('that only checks is an error of every call', {
     skip: slow,
   }, async () => {
     const { cluster, warnings } = await start();
@@ -141,16 +122,17 @@ describe('a schema', () => {
       async (value) => value !== null,
       (value) => assert.ok(value),
     ];
-    for (const [i, schema] of schemas.entries()) {
+    for (const schema of schemas) {
       const map = () => db.map('p:', { schema });
-      await map().set('a', { n: 1 });
+      await db.map('p:').set('a', { n: 1 });
+      await assert.rejects(map().get('a'), /must return the value/);
       for (const changed of [{ seen: 1 }, true, null]) {
         await assert.rejects(
           map().update('a', () => changed),
           { code: 'USAGE', message: /must return the value/ },
         );
       }
-      assert.deepEqual([await db.get('p:a'), warnings.length], ['{"n":1}', i + 1]);
+      assert.deepEqual([await db.get('p:a'), warnings], ['{"n":1}', []]);
     }
   });
 
@@ -221,37 +203,6 @@ describe('call', () => {
   });
 });
 
-describe('an unknown option', () => {
-  it('of connect causes a warning of the process', async () => {
-    const warned = once(process, 'warning');
-    connect('127.0.0.1:1', { timeOut: '1s' } as never).close();
-    assert.match(String(await warned), /connect ignores the unknown option timeOut/);
-  });
-
-  it('causes one warning, and no error', { skip: slow }, async () => {
-    const { cluster, warnings } = await start();
-    const db = cluster.connect();
-    const odd = { expireIn: 5 } as never;
-    for (let round = 0; round < 2; round++) {
-      assert.equal(await db.set('a', 1, { XX: false, ttl: '1h', unset: undefined } as never), true);
-      await db.transaction((tx) => tx.set('a', 1, odd));
-      await db.delete('a', odd);
-      await db.map('m:', odd).update('1', () => 1, odd);
-      (await db.map('m:').mirror(odd)).close();
-      (await db.changes('m:', odd)).close();
-      (await db.subscribe('news', odd)).close();
-      await db.withLock('lock', odd, () => {});
-      await db.elect('chief', odd, () => {}).close();
-      await db.command(['PING'], odd);
-    }
-    assert.match(warnings[0]!, /^set ignores the unknown option XX\. Its options are ttl, /);
-    assert.equal(
-      warnings.map((text) => text.split(' ')[0]).join(' '),
-      'set set delete map update mirror changes subscribe lock elect command',
-    );
-  });
-});
-
 describe("another library's condition of a write", () => {
   it('is refused, so that nothing is overwritten', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
@@ -267,7 +218,7 @@ describe("another library's condition of a write", () => {
     ];
     for (const name of names) {
       const options = { [name]: true } as never;
-      const refusal = { code: 'USAGE', message: new RegExp(`no option ${name}:`) };
+      const refusal = { code: 'USAGE', message: new RegExp(`(no option|use \\{) ${name}\\b`) };
       await assert.rejects(db.set('a', 2, options), refusal);
       await assert.rejects(db.map('', { ttl: '1h' }).set('a', 2, options), refusal);
       await assert.rejects(db.map('').hold('a', 2, options), refusal);
@@ -321,37 +272,25 @@ describe('an update of JSON with a number beyond 2^53', () => {
         const stored = `{"note":"\\\\","id":${id},"views":0}`;
         await db.set('a', stored);
         const updated = db.map<object>('', { schema: schema as never }).update('a', count);
-        await assert.rejects(updated, { code: 'USAGE', key: 'a', message: /it has \d+, which/ });
+        await assert.rejects(updated, {
+          code: 'USAGE',
+          key: 'a',
+          message: /has \d+.*, which/,
+        });
         assert.equal(await db.get('a'), stored);
       }
     }
   });
 
-  it('works if the digits stay, or the function removes the number', { skip: slow }, async () => {
+  it('works if the digits stay', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const map = db.map<object>('');
     const exact = '{"a":"\\"1234567890123456789","b":1234567890123456800,"c":0.12345678901234568';
     await db.set('a', `${exact}}`);
     await map.update('a', count);
     assert.equal(await db.get('a'), `${exact},"views":1}`);
-    await db.set('a', '{"id":1234567890123456789}');
-    assert.deepEqual(await map.update('a', () => ({ id: '1' })), { id: '1' });
-  });
-});
-
-describe('the declarations', () => {
-  it('mark internal members as deprecated', () => {
-    const internals = {
-      'database/typed-map': ['get clock', 'get isOver', 'report', 'entriesWithRevisions'],
-      'transactions/transaction-scope': ['commit'],
-      'database/feed': ['inBackground'],
-      'lock/lock': ['abandon'],
-      'messages/subscription': ['message', 'gap', 'ended'],
-    };
-    for (const [file, members] of Object.entries(internals)) {
-      const text = readFileSync(`${ROOT}/src/client/${file}.ts`, 'utf8');
-      for (const member of members)
-        assert.match(text, new RegExp(`@deprecated.*\\n\\s*(async )?\\*?${member}\\(`));
-    }
+    // JavaScript holds 2^60 exactly, but writes it with other digits.
+    await db.set('a', `{"id":${2n ** 60n}}`);
+    await assert.rejects(map.update('a', count), /it has \d+, which/);
   });
 });

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Database, ReplyError, UnavailableError } from '../../../src/api/index.ts';
-import type { Caller } from '../../../src/client/context/caller.ts';
-import { TransactionRun } from '../../../src/client/transactions/transaction-run.ts';
 import { slow } from '../../amount.ts';
 import { killAll, ONE_NODE_IF_QUICK, watch, worlds } from '../test-world.ts';
 
@@ -31,28 +29,6 @@ describe('a transaction of the library', () => {
       return /^ERR value is not an integer .*nothing was written\)$/.test(error.message);
     });
     assert.deepEqual(await db.getMany(['a', 'b']), ['100', '0.5']);
-  });
-
-  it('uses the plain form below feature level 8', async () => {
-    for (const refusal of [
-      'ERR value is not an integer or out of range',
-      'ERR ATOMIC needs feature level 8: upgrade n2',
-    ]) {
-      const sent: string[] = [];
-      const command = async (args: readonly string[]) => {
-        sent.push(args.join(' '));
-        return { kind: 'array', items: [] };
-      };
-      const ask = async (args: readonly string[]) => {
-        sent.push(args.join(' '));
-        return { refusal, take: () => assert.fail('the message of an error may have any words') };
-      };
-      const run = new TransactionRun({ ask, command } as unknown as Caller);
-      run.write(['DEL', 'a']);
-      run.write(['DEL', 'b']);
-      assert.equal(await run.commit(), true);
-      assert.deepEqual(sent, ['TRANSACTION 2 DEL a 2 DEL b ATOMIC', 'TRANSACTION 2 DEL a 2 DEL b']);
-    }
   });
 
   it('runs again if its function throws because it saw half of another one', async () => {

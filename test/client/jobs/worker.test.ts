@@ -4,7 +4,7 @@ import { LockLostError } from '../../../src/api/index.ts';
 import type { ClusterNode } from '../../../src/sim/test-cluster/cluster-node.ts';
 import { slow } from '../../amount.ts';
 import { aborted, killAll, restartAll, type World, watch, worlds } from '../test-world.ts';
-import { allKeys, belowLevel8, forever, nowOf, sleep } from './helpers.ts';
+import { allKeys, forever, nowOf, sleep } from './helpers.ts';
 
 const start = worlds();
 const quiet = { onProblem: () => {} };
@@ -284,23 +284,6 @@ describe('a worker', () => {
     await queue.add(1);
     await cluster.advance('1s');
     assert.deepEqual([await db.get('done'), warnings.length], ['1', 1]);
-  });
-
-  it('takes no job below feature level 8, says why, and starts after the upgrade', {
-    skip: slow,
-  }, async () => {
-    const { cluster, warnings } = await start();
-    const db = cluster.connect();
-    const upgrade = belowLevel8(db);
-    const queue = db.queue('q');
-    await queue.add(1);
-    queue.work(() => {});
-    await cluster.advance('5s');
-    assert.deepEqual([(await queue.counts()).waiting, warnings.length], [1, 1]);
-    assert.match(warnings[0]!, /a worker needs feature level 8/);
-    upgrade();
-    await cluster.advance('2s');
-    assert.deepEqual(await allKeys(db), []);
   });
 });
 

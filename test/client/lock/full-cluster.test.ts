@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ReplyError } from '../../../src/client/errors.ts';
-import { writeLease } from '../../../src/client/lock/lease-write.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from '../database/one-node.ts';
 
@@ -20,10 +18,4 @@ test('locks, elections and held keys work on a full cluster, and cache writes ar
   await db.map('members:').set('a', 'an even longer value');
   assert.equal(await held.release(), true);
   await new Promise<void>((elected) => db.elect('leader', () => elected()));
-});
-
-test("the error stays OOM if the cluster doesn't know the option LEASE", async () => {
-  const write = (mark: readonly string[]) =>
-    Promise.reject(new ReplyError(mark.length === 0 ? 'OOM full' : 'ERR syntax error'));
-  await assert.rejects(writeLease(write), { replyCode: 'OOM' });
 });

@@ -244,9 +244,9 @@ describe('a held key', () => {
     };
     const schema: StandardSchema<number> = { '~standard': { validate } };
     const map = db.map<number>('', { schema });
-    await assert.rejects(map.hold('a', Number.NaN), /no number/);
+    await assert.rejects(map.hold('a', 'text' as never), /no number/);
     await using me = await map.hold('a', 1);
-    await Promise.all([me.set(2), assert.rejects(me.set(Number.NaN), /no number/), me.set(3)]);
+    await Promise.all([me.set(2), assert.rejects(me.set('text' as never), /no number/), me.set(3)]);
     assert.equal(await db.get('a'), '3');
   });
 

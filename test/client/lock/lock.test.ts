@@ -53,23 +53,18 @@ describe('a lock', () => {
     }
   });
 
-  it('warns after a loss, and returns the result all the same', { skip: slow }, async () => {
+  it('makes withLock throw after a loss', { skip: slow }, async () => {
     const world = await start();
     const db = world.cluster.connect();
-    assert.equal(await db.withLock('a', {}, () => db.delete('a')), true);
     const result = watch(
       db.withLock('b', { ttl: '1s' }, async ({ signal }) => {
         killAll(world);
         await aborted(signal);
-        return signal.reason;
       }),
     );
     await world.cluster.advance('2s');
-    assert.ok(result.value instanceof LockLostError);
-    assert.deepEqual(
-      world.warnings.map((text) => /^a lock was lost while its function ran: (\w)/.exec(text)?.[1]),
-      ['a', 'b'],
-    );
+    assert.ok(result.error instanceof LockLostError);
+    assert.deepEqual([result.error.outcome, world.warnings], ['unknown', []]);
   });
 });
 

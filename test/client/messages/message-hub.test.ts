@@ -63,8 +63,7 @@ describe('a subscription', () => {
     hub.close();
   });
 
-  it('needs no right to read, and no node of this build', async () => {
+  it('needs no right to read', async () => {
     assert.deepEqual(await subscribe('-NOPERM no right to this key\r\n'), [1]);
-    assert.deepEqual(await subscribe("-ERR unknown command 'READS', with args\r\n"), [1]);
   });
 });

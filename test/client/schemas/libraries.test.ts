@@ -10,13 +10,7 @@ import { startWorld, type World } from '../test-world.ts';
 // biome-ignore lint/suspicious/noExplicitAny: each row has values of its own shape.
 type Change = (value: any) => any;
 /** `after` is what is stored, or the error. */
-type Row = [
-  schema: Schema<unknown>,
-  before: unknown,
-  change: Change,
-  after: unknown,
-  warning?: RegExp,
-];
+type Row = [schema: Schema<unknown>, before: unknown, change: Change, after: unknown];
 
 const n = z.number();
 const cents = n.transform((euros) => euros * 100);
@@ -76,19 +70,20 @@ const member = z.discriminatedUnion('kind', [
   z.object({ id: n, kind: z.literal('staff'), admin: z.boolean().optional() }),
 ]);
 
+const lost = (path: string) => new RegExp(`would lose the stored ${path}, which`);
+
 const ROWS: Record<string, Row> = {
-  'gives nothing to an object with another id': [
+  'refuses to replace an object by one with another id': [
     owned,
     ANN,
     () => ({ owner: { id: 2, name: 'bob' } }),
-    { owner: { id: 2, name: 'bob' } },
+    lost('owner.admin'),
   ],
-  'warns if an object without an id is replaced': [
+  'refuses to replace it by one without an id': [
     owned,
     ANN,
     () => ({ owner: { name: 'bob' } }),
-    { owner: { name: 'bob' } },
-    /hides the stored (.*, )?owner\.admin[.,]/,
+    lost('owner.admin'),
   ],
   'recognises a rebuilt object by its id': [
     owned,
@@ -112,8 +107,7 @@ const ROWS: Record<string, Row> = {
       { n: 1, x: 2 },
     ],
     () => [{ n: 1 }],
-    [{ n: 1 }],
-    /hides the stored (.*, )?x[.,]/,
+    lost('x'),
   ],
   "doesn't take a spread for the item whose content it gets": [
     counters,
@@ -142,22 +136,17 @@ const ROWS: Record<string, Row> = {
     (old) => byName.parse({ all: { ...old.all, b: { n: 2 } } }),
     { all: { a: { n: 1, x: 1 }, b: { n: 2 } } },
   ],
-  'restores no field that reads would then show': [
+  'refuses to drop a field that reads would then show': [
     z.array(member),
     [1, 2].map((id) => ({ id, kind: 'guest', admin: true })),
     each(({ id }) => ({ id, kind: id === 1 ? 'staff' : 'guest' })),
-    [
-      { id: 1, kind: 'staff' },
-      { id: 2, kind: 'guest', admin: true },
-    ],
-    /hides the stored (.*, )?admin[.,]/,
+    lost('admin'),
   ],
-  'drops only the fields of the object that moves to a strict list': [
+  'refuses to move stripped fields to a strict list': [
     z.object({ open: counters, done: z.array(z.strictObject({ n })) }),
     { open: [1, 2].map((x) => ({ n: x, x })), done: [] },
     ({ open }) => ({ open: open.slice(1), done: [open[0]] }),
-    { open: [{ n: 2, x: 2 }], done: [{ n: 1 }] },
-    /hides the stored open\.x\./,
+    lost('x'),
   ],
   'compares a field whose name is stripped elsewhere': [
     z.object({ all: counters }),
@@ -214,8 +203,7 @@ const ROWS: Record<string, Row> = {
       { name: 'a', x: 1 },
     ],
     (all) => all.slice(1),
-    [{ name: 'B' }],
-    /hides the stored (.*, )?x[.,]/,
+    lost('x'),
   ],
   'keeps such a list while it is unchanged': [
     z
@@ -231,29 +219,20 @@ const ROWS: Record<string, Row> = {
     count,
     { n: 1, all: [{ n: 0 }, { n: 1 }] },
   ],
-  'warns if their list has changed': [
+  'refuses a change of an item in their list': [
     positive,
     { n: 0, all: [{ n: 0 }, { n: 1, x: 1 }] },
     (old) => ({ ...old, all: old.all.map(count) }),
-    { n: 0, all: [{ n: 2, x: 1 }] },
-    /hides the stored all\.x, all\./,
+    lost('all'),
   ],
-  'warns, and drops them, if an item is pushed to their list': [
+  'refuses a push to their list': [
     positive,
     { n: 0, all: [{ n: 0 }, { n: 1 }] },
     (old) => {
       old.all.push({ n: 2 });
       return old;
     },
-    { n: 0, all: [{ n: 1 }, { n: 2 }] },
-    /changed array can lose hidden data/,
-  ],
-  'removes a stripped field from such a list': [
-    positive,
-    { n: 0, all: [{ n: 0 }, { n: 1, x: 1 }] },
-    (old) => ({ ...old, all: [{ ...old.all[0], x: undefined }] }),
-    { n: 0, all: [{ n: 1 }] },
-    /hides the stored/,
+    lost('all'),
   ],
   'keeps the rest of a tuple': [
     v.object({ n: v.number(), pair: v.tuple([v.number()]) }),
@@ -270,11 +249,11 @@ const ROWS: Record<string, Row> = {
       { id: 2, n: 2 },
     ],
   ],
-  'names a Set as the cause of a rejection': [
+  'refuses a changed Set': [
     z.array(n).transform((all) => new Set(all)),
     [1],
     (all) => all.add(2),
-    /expected array.*JSON can't hold the Set/,
+    /value is an instance of Set/,
   ],
   'keeps the transformed fields of clones': [
     z.array(z.object({ n, price: cents })),
@@ -308,7 +287,7 @@ const ROWS: Record<string, Row> = {
     mapped,
     { n: 0, m: { a: 1 } },
     (old) => ({ ...old, m: old.m.set('b', 2) }),
-    /JSON can't hold the Map in m\./,
+    /value\.m is an instance of Map/,
   ],
   'accepts its input instead': [
     mapped,
@@ -316,8 +295,18 @@ const ROWS: Record<string, Row> = {
     () => ({ n: 0, m: { b: 2 } }),
     { n: 0, m: { b: 2 } },
   ],
-  'refuses NaN': [z.object({ n: n.nullable() }), { n: 0 }, () => ({ n: Number.NaN }), /NaN in n/],
-  'refuses an invalid date': [z.coerce.date(), '2020-01-01', () => new Date('?'), /Invalid Date/],
+  'refuses NaN': [
+    z.object({ n: n.nullable() }),
+    { n: 0 },
+    () => ({ n: Number.NaN }),
+    /value\.n is NaN/,
+  ],
+  'refuses an invalid date': [
+    z.coerce.date(),
+    '2020-01-01',
+    () => new Date('?'),
+    /a Date that is invalid/,
+  ],
   'stores a date': [z.coerce.date(), '2020-01-01', () => new Date(0), '1970-01-01T00:00:00.000Z'],
   'keeps a caught field': [
     z.object({ n, plan, role: z.string().default('user'), on: z.coerce.boolean() }),
@@ -340,24 +329,20 @@ const ROWS: Record<string, Row> = {
       { n: 1, plan: 'team' },
     ],
   ],
-  'takes a clone for a literal': [
+  'refuses a clone of an object with a caught field': [
     accounts,
     [
       { n: 0, plan: 'team' },
       { n: 1, plan: 'free' },
     ],
     cloned((all) => [all[0], count(all[1])]),
-    [
-      { n: 0, plan: 'free' },
-      { n: 2, plan: 'free' },
-    ],
+    lost('plan'),
   ],
-  'warns if that object is unknown': [
+  'refuses a literal in its place': [
     accounts,
     [{ n: 0, plan: 'team' }],
     () => [{ n: 1, plan: 'free' }],
-    [{ n: 1, plan: 'free' }],
-    /hides the stored (.*, )?plan[.,]/,
+    lost('plan'),
   ],
   'keeps caught items': [
     z.array(plan),
@@ -365,50 +350,54 @@ const ROWS: Record<string, Row> = {
     (all) => all.unshift('pro') && all,
     ['pro', 'team', 'free'],
   ],
-  'takes a spread of a list for a literal': [
+  'refuses a spread of a list with caught items': [
     z.array(plan),
     ['team'],
     (all) => [...all, 'pro'],
-    ['free', 'pro'],
-    /a new or changed array can lose hidden data/,
+    lost('value'),
   ],
-  'stores the items of a literal list': [z.array(plan), ['team'], () => ['free'], ['free']],
-  'stores a literal in place of a caught list': [
+  'refuses a literal in place of such a list': [
+    z.array(plan),
+    ['team'],
+    () => ['free'],
+    lost('value'),
+  ],
+  'refuses a literal in place of a caught list': [
     roles,
     { n: 0, roles: ['admin', 'mod'] },
     (old) => ({ ...old, roles: [] }),
-    { n: 0, roles: [] },
+    lost('roles'),
   ],
   'does so in a mutation': [
     roles,
     { n: 0, roles: ['admin', 'mod'] },
     (old) => Object.assign(old, { roles: [] }),
-    { n: 0, roles: [] },
+    lost('roles'),
   ],
   'does so for a filtered list': [
     positive,
     { n: 0, all: [{ n: 0 }] },
     (old) => ({ ...old, all: [] }),
-    { n: 0, all: [] },
+    lost('all'),
   ],
   'does so for a caught object': [
     z.object({ n, size: z.object({ w: n }).catch({ w: 1 }) }),
     { n: 0, size: { width: 5 } },
     (old) => ({ ...old, size: { w: 1 } }),
-    { n: 0, size: { w: 1 } },
+    lost('size'),
   ],
-  'does so for the whole value': [plan, 'team', () => 'free', 'free'],
-  "gives a literal no fallback's original": [
+  'does so for the whole value': [plan, 'team', () => 'free', lost('value')],
+  'refuses a literal that repeats a fallback': [
     z.object({ name: z.string(), role: z.enum(['user']).catch('user') }),
     { name: 'ann', role: 'admin' },
     () => ({ name: 'bob', role: 'user' }),
-    { name: 'bob', role: 'user' },
+    lost('role'),
   ],
-  'nor a literal with the same id': [
+  'does so if it has the same id': [
     z.array(z.object({ id: n, plan })),
     [{ id: 1, plan: 'team' }],
     () => [{ id: 1, plan: 'free' }],
-    [{ id: 1, plan: 'free' }],
+    lost('plan'),
   ],
   'keeps a caught field in a mutation': [
     z.object({ n, plan }),
@@ -422,11 +411,11 @@ const ROWS: Record<string, Row> = {
     (all) => [...all].reverse(),
     [{ n: 1 }, 'team'],
   ],
-  'gives nothing to a root with another id': [
+  'refuses a root with another id': [
     z.object({ id: n }),
     { id: 1, admin: true },
     () => ({ id: 2 }),
-    { id: 2 },
+    lost('admin'),
   ],
   'gives the stripped fields to a root with the same id': [
     z.object({ id: n }),
@@ -434,12 +423,11 @@ const ROWS: Record<string, Row> = {
     () => ({ id: 1 }),
     { id: 1, admin: true },
   ],
-  'warns that the function sees stripped fields, and names the way out': [
+  'shows stripped fields to the function': [
     z.object({ usage: z.object({ cpu: n, ram: n }), n }),
     { usage: { cpu: 1, ram: 2, resetAt: 100 }, n: 0 },
     (old) => ({ ...old, n: Object.values<number>(old.usage).reduce((a, b) => a + b) }),
     { usage: { cpu: 1, ram: 2, resetAt: 100 }, n: 103 },
-    /hides the stored usage\.resetAt\..*keeps unknown fields/,
   ],
   'keeps a caught list': [
     z.object({ n, all: z.array(n).catch([]) }),
@@ -453,14 +441,13 @@ const ROWS: Record<string, Row> = {
     count,
     { n: 1, size: { width: 5 } },
   ],
-  'changes a caught object': [
+  'refuses a change of a caught object': [
     z.object({ a: n, b: n }).catch({ a: 0, b: 0 }),
     { a: 'x', b: 5 },
     (old) => ({ ...old, b: 1 }),
-    { a: 0, b: 1 },
-    /hides the stored (.*, )?a[.,]/,
+    lost('a, b'),
   ],
-  'changes a caught field': [plan, 'team', () => 'pro', 'pro'],
+  'refuses a change of a caught field': [plan, 'team', () => 'pro', lost('value')],
   'stores a migrated field': [
     z.object({ n, plan: z.string().transform((old) => (old === 'pro' ? old : 'free')) }),
     { n: 0, plan: 'basic' },
@@ -484,17 +471,13 @@ describe('a schema of a real library', () => {
   });
   after(() => world.cluster.close());
 
-  for (const [name, [schema, stored, change, expected, warning]] of Object.entries(ROWS)) {
+  for (const [name, [schema, stored, change, expected]] of Object.entries(ROWS)) {
     it(name, async () => {
-      world.warnings.length = 0;
       await db.map(name).set('', stored);
       const updated = db.map(name, { schema }).update('', change);
       const isRefused = expected instanceof RegExp;
       await (isRefused ? assert.rejects(updated, { code: 'USAGE', message: expected }) : updated);
       assert.deepEqual(await db.map(name).get(''), isRefused ? stored : expected);
-      if (warning !== undefined) assert.match(world.warnings.join(), warning);
-      else for (const text of world.warnings) assert.match(text, /hides the stored/);
-      assert.ok(world.warnings.length <= 1);
     });
   }
 
@@ -512,15 +495,14 @@ describe('a schema of a real library', () => {
     }
   });
 
-  it('warns when it stores a random fallback', async () => {
+  it('refuses to store a random fallback', async () => {
     await db.map('random').set('', { n: 0, id: 'old' });
     const random = new Prng(1);
     const map = db.map('random', { schema: z.object({ n, id: n.catch(() => random.float()) }) });
-    assert.deepEqual(await map.update('', count), await map.get(''));
-    assert.match(world.warnings.at(-1)!, /random hides the stored id\./);
+    await assert.rejects(map.update('', count), lost('id'));
   });
 
-  it('sees only real values, and causes no warning, if it hides nothing', async () => {
+  it('sees only real values if it hides nothing', async () => {
     const seen: unknown[] = [];
     const item = z.looseObject({ name: z.string().trim(), plan, at: z.coerce.date().optional() });
     const schema = z.preprocess(
@@ -529,7 +511,6 @@ describe('a schema of a real library', () => {
     );
     const stored = [{ name: 'a', plan: 'pro', at: new Date(0).toJSON(), more: 1 }];
     const map = db.map('real', { schema });
-    world.warnings.length = 0;
     for (const name of ['b', ' b ', ' a ']) {
       await db.map('real').set('', stored);
       seen.length = 0;
@@ -543,22 +524,15 @@ describe('a schema of a real library', () => {
       for (const value of seen)
         assert.ok(real.includes(JSON.stringify(value)), JSON.stringify(value));
     }
-    assert.deepEqual(world.warnings, []);
   });
 
-  it('warns once for each map if it hides data', async () => {
-    world.warnings.length = 0;
-    for (const key of ['a', 'b']) {
-      await db.map('once:').set(key, { n: 0, [key]: 1 });
-      await db.map('once:', { schema: z.object({ n }) }).update(key, count);
-    }
-    assert.equal(world.warnings.length, 1);
-  });
-
-  it("warns of a new field that it doesn't know", async () => {
+  it("refuses a new field that it doesn't know", async () => {
     await db.map('unknown').set('', { n: 0 });
-    await db.map('unknown', { schema: z.object({ n }) }).update('', (old) => ({ ...old, x: 1 }));
-    assert.match(world.warnings.at(-1)!, /its schema ignores x/);
+    const map = db.map('unknown', { schema: z.object({ n }) });
+    await assert.rejects(
+      map.update('', (old) => ({ ...old, x: 1 })),
+      /its schema ignores x/,
+    );
   });
 
   it('refuses an initial value that drifts', async () => {
@@ -581,11 +555,6 @@ describe('a schema of a real library', () => {
       /not updated: its schema ignores userId/,
     );
     assert.equal(await map.get(''), null);
-  });
-
-  it('warns if set drops the entries of a Map', async () => {
-    await db.map('set', { schema: mapped }).set('', { n: 0, m: new Map([['a', 1]]) });
-    assert.match(world.warnings.at(-1)!, /has a Map or a Set/);
   });
 
   it('runs twice in an update if it only strips fields', async () => {

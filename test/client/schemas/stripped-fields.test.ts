@@ -116,24 +116,40 @@ describe('stripped fields end up where they would without a schema', () => {
       const target = {
         key: 'k',
         parse: (text: string) => parsed(schema as Schema<Item>, text, 'k'),
-        warn() {},
       };
-      let [carried, restored] = [0, 0];
+      let [carried, restored, refused] = [0, 0, 0];
       const property = fc.asyncProperty(items(2), programs, async (old, program) => {
         const change: Edit = (item) =>
           program.reduce((one, [path, edit]) => editAt(one, path, EDITS[edit]), item);
         const json = JSON.stringify(old);
         const text = name.includes('coercion') ? json.replace(/"n":(\d)/g, '"n":"$1"') : json;
         const update = await SchemaUpdate.begin(target, text, await target.parse(text));
-        const result = await update.finish(change(update.argument));
+        const mayRestore = program.some(([, edit]) =>
+          ['clone', 'rebuild', 'renumber'].includes(edit),
+        );
+        const result = await update.finish(change(update.argument)).catch((error: Error) => {
+          assert.match(error.message, /would lose the stored/);
+          return null;
+        });
+        const uses = (edits: RegExp) => program.some(([, edit]) => edits.test(edit));
+        if (result === null) {
+          assert.ok(uses(/insert|replace|clone|rebuild/), 'only a new object causes a refusal');
+          return void refused++;
+        }
+        if (!uses(/replace|renumber/)) {
+          const spreading = program.reduce<Item>(
+            (one, [path, edit]) =>
+              editAt(one, path, edit === 'rebuild' ? (same) => same : EDITS[edit]),
+            JSON.parse(json),
+          );
+          const kept = new Set(['{}', ...all(JSON.parse(result.text)).map(hiddenIn)]);
+          for (const one of all(spreading)) assert.ok(kept.has(hiddenIn(one)), 'a field was lost');
+        }
         const [stored, plain] = [JSON.parse(result.text), change(JSON.parse(json))];
         assert.equal(contentOf(stored), contentOf(plain));
         assert.deepEqual(result.value, JSON.parse(contentOf(plain)));
         const hasOtherId = ![old.id, undefined].includes(plain.id) && old.id !== undefined;
         assert.equal(hiddenIn(stored), hiddenIn(hasOtherId ? plain : old));
-        const mayRestore = program.some(([, edit]) =>
-          ['clone', 'rebuild', 'renumber'].includes(edit),
-        );
         const expected = all(plain);
         for (const [at, item] of [...all(stored).entries()].slice(1)) {
           const own = hiddenIn(expected[at]!);
@@ -148,6 +164,7 @@ describe('stripped fields end up where they would without a schema', () => {
       });
       await fc.assert(property, { numRuns: 1000 });
       assert.ok(carried > 1000 && restored > 20, `${carried} carried, ${restored} restored`);
+      assert.ok(refused > 20 && refused < 250, `${refused} refused`);
     });
   }
 });

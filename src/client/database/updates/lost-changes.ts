@@ -19,8 +19,6 @@ export interface LostChange {
   readonly old: Tree;
   /** What is read instead. */
   readonly after: Tree;
-  /** Whether the schema's output has such a field, but nothing in it. */
-  readonly readsAsEmpty: boolean;
 }
 
 /** Compares the returned value with the old output, and with what would be read afterwards. One item
@@ -56,12 +54,11 @@ export function lostChanges(value: NewValue, root: Place, readBack: Tree): LostC
     const [field, after, isKnown] = [fields[name], childOf(read, name), Object.hasOwn(read, name)];
     if (field === undefined || (!isKnown && carried.has(name))) return;
     if (isSame(after ?? null, field, carried)) return;
-    const readsAsEmpty = after == null && isKnown;
     if (isUnchanged(fields, name, place) && !mayBeCutOff(fields, place?.find(name))) return;
     const path = [...parent, name];
     const key = path.filter((step) => typeof step === 'string').join('.');
     const old = childOf((origins.get(fields) ?? place?.origins[0])?.output, name);
-    if (!changes.has(key)) changes.set(key, { path, old, after, readsAsEmpty });
+    if (!changes.has(key)) changes.set(key, { path, old, after });
     compare(field, after, place?.find(name), path);
   };
 

@@ -5,6 +5,7 @@ import {
   childOf,
   type Fields,
   groupBy,
+  idOf,
   isBranch,
   isFields,
   isList,
@@ -162,11 +163,6 @@ function isCloneOfAnother(
   );
   const isOwn = (name: string) => isSame(childOf(stored, name), childOf(item, name));
   return carried.length > 0 && ![...carried, ...stripped].every(isOwn);
-}
-
-function idOf(tree: Tree): string | undefined {
-  const id = childOf(tree, 'id');
-  return id === undefined || id === null ? undefined : textOf(id);
 }
 
 const haveOtherIds = (a: Tree, b: Tree): boolean =>

@@ -99,18 +99,6 @@ export class OldValue {
     return this.converted.length + this.reduced.length === 0 && !this.addsFields;
   }
 
-  /** The paths of the stored data that the output doesn't show. */
-  hiddenPaths(): string[] {
-    const paths = [
-      ...this.reduced.flatMap(({ place, stripped }) => stripped.map((name) => place.prefix + name)),
-      ...this.kept.flatMap((one) => {
-        if (one.keeps === 'unpaired') return strippedIn(one);
-        return one.keeps === 'caught' ? one.place.prefix.slice(0, -1) : [];
-      }),
-    ];
-    return [...new Set(paths)].map((path) => path || 'value');
-  }
-
   /** Records that the schema reads a field that the output lacks. */
   noteConsumed(origin: Origin, name: string): void {
     origin.stripped = origin.stripped.filter((other) => other !== name);

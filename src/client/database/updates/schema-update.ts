@@ -1,11 +1,12 @@
-import { jsonOf } from '../../context/json-values.ts';
+import { jsonOf } from '../../context/json-text.ts';
 import { UsageError, withKey } from '../../errors.ts';
 import { Argument } from './argument.ts';
 import { examine } from './examine.ts';
+import { HiddenData } from './hidden-data.ts';
 import { pairItems } from './list-items.ts';
 import { lostChanges } from './lost-changes.ts';
 import { NewValue } from './new-value.ts';
-import { OldValue } from './old-value.ts';
+import { OldValue, type Origin } from './old-value.ts';
 import { type Parse, Probe, REJECTED, type Reading, replaceAll } from './probe.ts';
 import { type Kind, type Omitted, StoredForms } from './stored-forms.ts';
 import {
@@ -18,8 +19,6 @@ import {
   mapFields,
   type Name,
   Opaque,
-  opaquesIn,
-  type Path,
   type Tree,
   treeOf,
 } from './tree.ts';
@@ -34,20 +33,21 @@ import {
  * 3. new-value.ts recognises the old objects in its result, and stored-forms.ts makes an input of that.
  * 4. This file reads that input back. Usually it gives the result. Otherwise the update is refused if it
  *    would lose a change (lost-changes.ts), or drift with every round of reading and storing.
+ * 5. hidden-data.ts checks that the input has all stored data that the schema hides.
  */
 
 /** The key that is updated. */
 export interface UpdateTarget {
   readonly key: string;
   readonly parse: Parse;
-  /** Warns once for each topic. */
-  warn(topic: string, message: string): void;
 }
 
 /** An input that could be stored. */
 interface Draft {
   readonly omitted: Omitted;
   readonly input: Tree;
+  /** The origins whose stored form is in `input`. */
+  readonly written: ReadonlySet<Origin>;
   readonly text: string;
   /** What the schema has returned or thrown. */
   readonly result: unknown;
@@ -91,7 +91,6 @@ export class SchemaUpdate<T> {
     this.stored = stored;
     this.forms = new StoredForms(old);
     this.given = new Argument(old, output);
-    this.warnOfHiddenData();
   }
 
   /** What to pass to the function. */
@@ -101,7 +100,7 @@ export class SchemaUpdate<T> {
 
   /**
    * @returns the JSON to store, and the function's result without the stripped fields
-   * @throws UsageError if the value is invalid, would drift, or would lose a change
+   * @throws UsageError if the value is invalid, would drift, or would lose a change or hidden data
    */
   async finish(returned: T): Promise<{ readonly text: string; readonly value: T }> {
     const { given, old, target } = this;
@@ -110,27 +109,40 @@ export class SchemaUpdate<T> {
     const revealed = draft.read === REJECTED ? [] : value.dropRevealed(draft.read, value.tree);
     if (revealed.length > 0) draft = await this.bestDraft(value);
     const { errors, input, read, result, text } = draft;
-    if (read === REJECTED) throw explained(result, input);
+    if (read === REJECTED) throw result;
     if (errors > 0) {
-      this.checkJson(input, read);
       const probe = new Probe(target.parse, input, read);
       await this.checkDrift(value, input, read, probe);
       await this.checkChanges(value, input, read, probe);
     }
+    await this.checkHiddenData(value, draft, revealed);
     if (!old.root.place.hidesData) return { text, value: returned };
     return { text, value: (errors === 0 ? result : given.cleaned(returned, read)) as T };
   }
 
-  private warnOfHiddenData(): void {
-    const paths = this.old.hiddenPaths();
+  /** Refuses an input that lacks stored data which the schema hides.
+   *  @param revealed the stripped fields that were dropped because the schema would show them */
+  private async checkHiddenData(
+    value: NewValue,
+    draft: Draft,
+    revealed: readonly string[],
+  ): Promise<void> {
+    const { old } = this;
+    if (!old.root.place.hidesData) return;
+    const { moved, stripped } = draft.omitted;
+    const omitted = [...stripped, ...moved];
+    // If the schema accepts these fields, they were left out because it reads them, as a migration does.
+    const whole = { ...draft.omitted, moved: NONE, stripped: NONE };
+    const areRejected = omitted.length > 0 && (await this.draft(value, whole)).read === REJECTED;
+    const lost = new HiddenData(old, value).lostPaths(draft.written);
+    const paths = [...new Set([...lost, ...revealed, ...(areRejected ? omitted : [])])];
     if (paths.length === 0) return;
     const named =
       paths.slice(0, PATHS_SHOWN).join(', ') + (paths.length > PATHS_SHOWN ? ', …' : '');
-    this.target.warn(
-      'hidden data',
-      `the schema of ${this.target.key} hides the stored ${named}. The function of update sees stripped ` +
-        'fields, and a clone, a new object or a new or changed array can lose hidden data. Use a schema ' +
-        'that keeps unknown fields, such as z.looseObject, and has no fallback or filter.',
+    throw this.refusal(
+      `it would lose the stored ${named}, which its schema hides. Mutate or spread the objects that you ` +
+        'get, or use a schema that keeps unknown fields, such as z.looseObject, without a fallback or ' +
+        'filter. To overwrite hidden data, use set().',
     );
   }
 
@@ -167,22 +179,24 @@ export class SchemaUpdate<T> {
 
   private async draft(value: NewValue, omitted: Omitted): Promise<Draft> {
     const { key, parse } = this.target;
-    const input = this.forms.inputFor(value, omitted);
+    const written = new Set<Origin>();
+    const input = this.forms.inputFor(value, omitted, written);
     const text = jsonOf(input, key, key);
     try {
       const result = await parse(text);
       const read = treeOf(result);
       const errors = differences(read, value.tree, value.carried).length;
-      return { omitted, input, text, result, read, errors };
+      return { omitted, input, written, text, result, read, errors };
     } catch (result) {
-      return { omitted, input, text, result, read: REJECTED, errors: Number.POSITIVE_INFINITY };
-    }
-  }
-
-  private checkJson(input: Tree, read: Tree): void {
-    for (const { opaque, path } of opaquesIn(input)) {
-      if (isSame(opaque, path.reduce<Tree>(childOf, read))) continue;
-      throw this.refusal(notJson(opaque, path));
+      return {
+        omitted,
+        input,
+        written,
+        text,
+        result,
+        read: REJECTED,
+        errors: Number.POSITIVE_INFINITY,
+      };
     }
   }
 
@@ -197,31 +211,27 @@ export class SchemaUpdate<T> {
     );
   }
 
-  /** Refuses a change of a field that the schema renames. If the field may just as well be computed or
-   *  unknown to the schema, the change is stored with a warning. */
+  /** Refuses a change of a field that the schema ignores, because it renames, computes or strips it. */
   private async checkChanges(
     value: NewValue,
     input: Tree,
     read: Tree,
     probe: Probe,
   ): Promise<void> {
-    const { forms, target } = this;
     const { root } = this.old;
     // An initial value is an output, so it doesn't show whether the schema renames its fields.
     const isAsStored = this.old.isAsStored && this.stored !== undefined;
-    for (const { after, old, path, readsAsEmpty } of lostChanges(value, root.place, read)) {
+    for (const { after, old, path } of lostChanges(value, root.place, read)) {
       const holder = path.slice(0, -1).reduce<Tree>(childOf, input);
       // A schema that has returned the stored value as it is gets no invented input.
       let isIgnored = isAsStored ? after === undefined : isBranch(holder);
       for (const other of isAsStored ? [] : [old, undefined, 'text', 1, true, ['text']])
         isIgnored &&= await probe.ignores([[holder, path.at(-1)!, other]]);
       if (!isIgnored) continue;
-      const problem =
-        `its schema ignores ${path.join('.')} in its input, so reads don't show the change. ` +
-        'If the schema renames that field, let it accept both names, or use set().';
-      if ((readsAsEmpty && !isAsStored) || (old !== undefined && forms.names.consumed.size > 0))
-        throw this.refusal(problem);
-      target.warn('ignored change', `${target.key} was updated, but ${problem}`);
+      throw this.refusal(
+        `its schema ignores ${path.join('.')} in its input, so reads wouldn't show the change. ` +
+          'Let the schema accept that field, or use set().',
+      );
     }
   }
 
@@ -229,21 +239,6 @@ export class SchemaUpdate<T> {
     const { key } = this.target;
     return withKey(key, new UsageError(`${key} was not updated: ${problem}`));
   }
-}
-
-const notJson = ({ type }: Opaque, path: Path): string =>
-  `JSON can't hold the ${type} in ${path.join('.') || 'the value'}. ` +
-  "Write the schema's input with set(), or convert it outside the schema.";
-
-/** The schema has only seen what JSON made of the input, so its error may not name the cause. */
-function explained(error: unknown, input: Tree): unknown {
-  const [first] = opaquesIn(input);
-  if (first === undefined || !(error instanceof UsageError) || error.key === undefined)
-    return error;
-  return withKey(
-    error.key,
-    new UsageError(`${error.message}. ${notJson(first.opaque, first.path)}`),
-  );
 }
 
 /** `next` after one more round: it gets what was `read` wherever that isn't the returned `value`. A part

@@ -62,8 +62,8 @@ export class StoredForms {
     });
   }
 
-  /** The value with the stored forms of its unchanged fields. */
-  inputFor(value: NewValue, omitted: Omitted): Tree {
+  /** The value with the stored forms of its unchanged fields. @param written gets their origins */
+  inputFor(value: NewValue, omitted: Omitted, written: Set<Origin>): Tree {
     const { converted, root } = this.old;
     const convert = (
       tree: Tree,
@@ -82,7 +82,10 @@ export class StoredForms {
           ? (isOld || origin.keeps === 'unpaired') && !omitted.caught.has(fieldOf(origin))
           : origin?.keeps;
       const form = isKept ? origin : lookUp(this.transformed.get(place), tree);
-      if (form !== undefined && value.isUnchanged(form, tree)) return form.stored;
+      if (form !== undefined && value.isUnchanged(form, tree)) {
+        written.add(form);
+        return form.stored;
+      }
       if (isList(tree)) {
         const olds = place.hidesData ? plainItems(tree, origin) : [];
         return tree.map((item, i) => convert(item, olds[i], place.find(i), isMoved, isOld));

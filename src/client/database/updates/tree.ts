@@ -1,3 +1,5 @@
+import { hasOnlyFields, hasProperties } from '../../context/json-text.ts';
+
 /** A copy of a value as JSON sees it. `undefined` stands for a missing field. */
 export type Tree = string | number | boolean | null | undefined | Opaque | Tree[] | Fields;
 
@@ -11,15 +13,12 @@ export type Path = readonly Name[];
 
 /** A value that JSON can't hold, such as a bigint or a Set that a schema has made. */
 export class Opaque {
-  /** What it is, for messages. */
-  readonly type: string;
   /** What the value has held; undefined if that can't be seen, so that it equals nothing. */
   readonly content: Tree;
   private readonly value: unknown;
 
-  constructor(value: unknown, type: string, content: Tree) {
+  constructor(value: unknown, content: Tree) {
     this.value = value;
-    this.type = type;
     this.content = content;
   }
 
@@ -40,6 +39,12 @@ export const isFields = (tree: Tree): tree is Fields => isBranch(tree) && !isLis
 export const childOf = (tree: Tree, name: Name): Tree =>
   isBranch(tree) && Object.hasOwn(tree, name) ? (tree as Fields)[name] : undefined;
 
+/** The field `id` of an object, as a text for looking it up; undefined if it has none. */
+export function idOf(tree: Tree): string | undefined {
+  const id = childOf(tree, 'id');
+  return id === undefined || id === null ? undefined : textOf(id);
+}
+
 /** Sets a field, even if it is called `__proto__`. */
 export function put(target: object, name: Name, value: unknown): void {
   if (name !== '__proto__') (target as Record<Name, unknown>)[name] = value;
@@ -59,9 +64,9 @@ export function treeOf(root: unknown, onCopy?: (source: object, copy: Tree) => v
     if (isPlainLeaf(given)) return given;
     const toJson = (given as { toJSON?: unknown } | null | undefined)?.toJSON;
     const value: unknown = typeof toJson === 'function' ? toJson.call(given) : given;
-    if (value === null && typeOf(given) === 'Date') return new Opaque(null, 'Invalid Date', null);
+    if (value === null && typeOf(given) === 'Date') return new Opaque(given, null);
     if (typeof value !== 'object' || value === null) return leafOf(value);
-    if (parents.includes(value)) return new Opaque(value, 'circular reference', undefined);
+    if (parents.includes(value)) return new Opaque(value, undefined);
     parents.push(value);
     const tree = copyOf(value, copy);
     parents.pop();
@@ -75,22 +80,20 @@ const typeOf = (value: unknown): string =>
   Object.prototype.toString.call(value).slice('[object '.length, -1);
 
 function leafOf(value: unknown): Tree {
-  if (typeof value === 'bigint') return new Opaque(value, 'bigint', String(value));
-  if (typeof value === 'number' && !Number.isFinite(value))
-    return new Opaque(value, String(value), String(value));
-  return typeof value === 'function' || typeof value === 'symbol' ? undefined : (value as Tree);
+  if (typeof value === 'bigint') return new Opaque(value, String(value));
+  if (typeof value === 'number' && !Number.isFinite(value)) return new Opaque(value, String(value));
+  const isCode = typeof value === 'function' || typeof value === 'symbol';
+  return isCode ? new Opaque(value, String(value)) : (value as Tree);
 }
 
 function copyOf(value: object, copy: (part: unknown) => Tree): Tree {
-  if (Array.isArray(value)) return [...value].map(copy);
-  const type = value.constructor === Object ? 'Object' : typeOf(value);
-  if (type === 'Object') return copyOfFields(value, copy);
+  if (Array.isArray(value) && !hasProperties(value)) return [...value].map(copy);
+  if (hasOnlyFields(value)) return copyOfFields(value, copy);
+  const type = typeOf(value);
   if (Symbol.iterator in value)
-    return new Opaque(value, type, Array.from(value as Iterable<unknown>, copy));
-  // A class of the program may have a tag too.
-  if (Object.keys(value).length > 0) return copyOfFields(value, copy);
+    return new Opaque(value, Array.from(value as Iterable<unknown>, copy));
   const text = String(value);
-  return new Opaque(value, type, text === `[object ${type}]` ? undefined : text);
+  return new Opaque(value, text === `[object ${type}]` ? undefined : text);
 }
 
 function copyOfFields(value: object, copy: (part: unknown) => Tree): Fields {
