@@ -92,18 +92,38 @@ function encodeField(name: string, bytes: Uint8Array): string {
 
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 
+/**
+ * JavaScript sorts the names in an object that are numbers, but a hash keeps the order of its fields. So
+ * these names get a prefix while they are parsed: a lone surrogate, which no valid name has. The pattern
+ * can't match inside a string of valid JSON.
+ */
+const NUMBER_AS_NAME = /([{,]\s*")(\d+"\s*:)/g;
+const KEEPS_PLACE = '\ud800';
+
+function hasNumberAsField(line: unknown): boolean {
+  const { hash, hash64 } = Object(line);
+  for (const name in Object(hash ?? hash64)) return /^\d+$/.test(name); // numbers come first
+  return false;
+}
+
+/** The names and values of an object, in the order of its line. */
+const entriesOf = (object: object): readonly (readonly [string, unknown])[] =>
+  Object.entries(object).map(([name, value]) => [name.replace(/^\ud800(?=\d+$)/, ''), value]);
+
 /** Decodes a line strictly. @returns the key, or what is wrong with the line. */
 export function decodeLine(line: string): ExportedKey | string {
   let parsed: unknown;
   try {
     parsed = JSON.parse(line);
+    if (hasNumberAsField(parsed))
+      parsed = JSON.parse(line.replaceAll(NUMBER_AS_NAME, `$1${KEEPS_PLACE}$2`));
   } catch (error) {
     return `not a JSON object: ${(error as Error).message}`;
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
     return 'not a JSON object like {"key":…,"value":…}';
   }
-  const fields = new Map<string, unknown>(Object.entries(parsed));
+  const fields = new Map<string, unknown>(entriesOf(parsed));
   const key = takeField(fields, 'key');
   if (typeof key === 'string') return key;
   const type = COLLECTIONS.find((name) => fields.has(name) || fields.has(`${name}64`));
@@ -165,7 +185,7 @@ function takeElements(fields: Map<string, unknown>, type: CollectionType): Conte
   const isStream = type === 'stream';
   if (isStream && !Object.values(given).every(Array.isArray)) return `${name} must have arrays`;
   const items = Object.values(given).map((one) => (isStream ? (one as unknown[]) : [one]));
-  for (const texts of hasPairs ? Object.entries(given) : items) {
+  for (const texts of hasPairs ? entriesOf(given) : items) {
     const element: Uint8Array[] = [];
     for (const text of texts) {
       if (typeof text !== 'string') return `each value in ${name} must be a string`;
@@ -190,7 +210,7 @@ function takeExpiries(fields: Map<string, unknown>, isBase64: boolean): FieldExp
   if (typeof given !== 'object' || Array.isArray(given))
     return `${FIELDS_EXPIRE} must be an object`;
   const expiries: FieldExpiry[] = [];
-  for (const [name, expiresAtMs] of Object.entries(given)) {
+  for (const [name, expiresAtMs] of entriesOf(given)) {
     const field = decodeText(FIELDS_EXPIRE, name, isBase64);
     if (typeof field === 'string') return field;
     if (!isTime(expiresAtMs)) return `${FIELDS_EXPIRE} must have times in ms since 1970`;

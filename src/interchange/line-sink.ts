@@ -7,6 +7,7 @@ import { ValueType } from '../kv/collections/value-type.ts';
 import { LARGE } from '../kv/memory/cells.ts';
 import type { StateItemReader } from '../kv/snapshot/state-item-reader.ts';
 import { CollectionChunks, type Element } from './collection-chunks.ts';
+import { ExportMarker } from './export-marks.ts';
 import { type ExportedKey, encodeLine } from './json-lines.ts';
 import { StreamCommands } from './stream-commands.ts';
 
@@ -64,6 +65,7 @@ export class LineSink {
   /** The only database to export; null for all. */
   private readonly database: number | null;
   private text = '';
+  private marker = new ExportMarker();
   /** The large collections that still have elements to come, by the serial number of their key. */
   private readonly large = new Map<number, OpenKey>();
 
@@ -136,7 +138,7 @@ export class LineSink {
   }
 
   private add(line: ExportedKey): void {
-    this.text += encodeLine(line);
+    this.text += this.marker.add(encodeLine(line));
     if (this.text.length >= OUTPUT_CHARS) this.writeOut();
   }
 
@@ -144,14 +146,20 @@ export class LineSink {
     return this.target.flushed();
   }
 
-  /** Writes the lines collected so far. */
-  writeOut(): void {
+  /** Completes the export. */
+  end(): void {
+    this.text += this.marker.end();
+    this.writeOut();
+  }
+
+  private writeOut(): void {
     if (this.text !== '') this.target.write(Buffer.from(this.text));
     this.text = '';
   }
 
   restart(): void {
     this.text = '';
+    this.marker = new ExportMarker();
     this.large.clear();
     this.count = 0;
     this.target.restart();

@@ -23,7 +23,14 @@ import { ArchivedLog, newFolder } from './replay/archived-log.ts';
 import { SyncedTree } from './synced-tree.ts';
 
 const BOUNDS = { statesMax: 64, samples: 16 };
-const CHOICES = { members: oldMembers, token: '', above: 0, resetMs: null, hashPassword: null };
+const CHOICES = {
+  members: oldMembers,
+  token: '',
+  above: 0,
+  timeMs: null,
+  resetMs: null,
+  hashPassword: null,
+};
 
 /** Restores a member on each disk. @param id of the backup, each time that it is read */
 async function restore(

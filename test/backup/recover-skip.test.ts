@@ -12,6 +12,7 @@ import { StateMachine } from '../../src/kv/state-machine.ts';
 import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { runDkvs } from '../cli/run-dkvs.ts';
+import { unmarked } from '../interchange/export-lines.ts';
 import { nextEntry, words } from '../kv/entry-lines.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
 import { takeAll } from '../kv/snapshots.ts';
@@ -88,7 +89,9 @@ async function recover(directory: string, ...flags: string[]) {
   const file = join(parent, `${++files}.backup`);
   const result = await runDkvs(['recover', directory, '--to', file, ...flags]);
   const exported = result.code === 0 ? (await runDkvs(['export', '--from', file])).out : '';
-  const items = exported.split('\n').flatMap((line) => (line === '' ? [] : JSON.parse(line)));
+  const items = unmarked(exported)
+    .split('\n')
+    .flatMap((line) => (line === '' ? [] : JSON.parse(line)));
   const keys = new Set(
     items.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`)),
   );

@@ -8,6 +8,7 @@ import { index } from '../../src/base/log/ids.ts';
 import { acquireDirectoryLock } from '../../src/nodejs/lock/lock.ts';
 import { slow } from '../amount.ts';
 import { runDkvs } from '../cli/run-dkvs.ts';
+import { unmarked } from '../interchange/export-lines.ts';
 import { clusterOf, logOf, MemberDirectory, votersIn } from './member-directory.ts';
 
 describe('dkvs recover', () => {
@@ -53,7 +54,9 @@ describe('dkvs recover', () => {
     const exported = await runDkvs(['export', '--from', file]);
     const flags = directories.flatMap((directory) => ['--data', directory]);
     assert.deepEqual(await runDkvs(['export', ...flags]), { code: 0, out: exported.out, err });
-    const pairs = exported.out.split('\n').filter((line) => line !== '');
+    const pairs = unmarked(exported.out)
+      .split('\n')
+      .filter((line) => line !== '');
     const state = pairs.map((line) => JSON.parse(line)).map(({ key, value }) => `${key}=${value}`);
     return { state: state.sort().join(' '), out, err };
   }

@@ -39,7 +39,18 @@ async function restore({ machine }: TestMachine, ...flags: readonly string[]) {
   io.stdin = backupOfMachine(machine);
   const data = mkdtempSync(join(root, 'data-'));
   const code = await main(
-    ['restore', '-', '--data', data, '--name=n1', MEMBERS, '--json', ...flags],
+    [
+      'restore',
+      '-',
+      '--data',
+      data,
+      '--name=n1',
+      MEMBERS,
+      '--token=t',
+      '--above=0',
+      '--json',
+      ...flags,
+    ],
     io,
   );
   return {

@@ -16,6 +16,7 @@ import { backupOf } from './backup-file.ts';
 import { ArchivedLog, newFolder, timeAt } from './replay/archived-log.ts';
 
 const MEMBERS = '--cluster=n1=127.0.0.1:7001,n2=127.0.0.1:7002';
+const NOW = new Date().toISOString();
 const OLD_HASH = `#scrypt$15$${'0'.repeat(32)}$${'0'.repeat(64)}`;
 
 const withUsers = () =>
@@ -42,6 +43,7 @@ async function restore(source: string, ...flags: string[]) {
     source,
     MEMBERS,
     '--name=n1',
+    `--token=${NOW}`,
     '--data',
     data,
     '--json',
@@ -88,7 +90,7 @@ describe('a restored cluster', { skip: slow }, () => {
       const archive = fileURLToPath(new URL('test/backup/archive/version-1', packageRoot));
       for (const source of [archive, fileOf(backupOf([['a', '1']]))]) {
         for (const flags of [
-          [],
+          ['--token=t', '--above=0'],
           ['--token=t', '--above=99999999999', `--reset-clock=${timeAt(0)}`],
         ]) {
           const data = newFolder();
@@ -103,24 +105,52 @@ describe('a restored cluster', { skip: slow }, () => {
     });
   }
 
-  it('warns without --above, and with it continues above a restore of any source', async () => {
-    const [archive, backup] = [
-      new ArchivedLog('SET a 1').archive(),
-      fileOf(backupOf([['a', '1']])),
-    ];
-    assert.match((await restore(backup)).err, /^warning: .*fencing tokens.*--above/);
-    let above = 0;
-    for (const source of [archive, backup, backup, archive]) {
-      const { out, err } = await runDkvs([
+  it('has a new id, and begins above every earlier restore of any source', async () => {
+    const sources = [new ArchivedLog('SET a 1').archive(), fileOf(backupOf([['a', '1']]))];
+    const ids = new Set<string>();
+    let last = 0;
+    for (const flags of [
+      () => [],
+      () => ['--name=n1', '--cluster=n1=127.0.0.1:7001'],
+      () => ['--name=n1', MEMBERS, `--token=${new Date().toISOString()}`],
+    ]) {
+      for (const source of [...sources, ...sources]) {
+        const argv = ['restore', source, '--data', newFolder(), '--json', ...flags()];
+        const { clusterId, continuesFrom } = JSON.parse(
+          (await runDkvs(argv, { expectedCode: 0 })).out,
+        );
+        assert.ok(continuesFrom > last && !ids.has(clusterId), `${argv}`);
+        ids.add(clusterId);
+        last = continuesFrom;
+      }
+    }
+  });
+
+  it('is refused if its hosts have nothing that tells it from an earlier restore', async () => {
+    const backup = fileOf(backupOf([['a', '1']]));
+    const inHours = (hours: number) =>
+      `--token=${new Date(Date.now() + hours * 3_600_000).toISOString()}`;
+    for (const flags of [[], ['--above=0'], ['--token=again'], [inHours(-24)], [inHours(1)]]) {
+      const data = newFolder();
+      const { code, err } = await runDkvs([
         'restore',
-        source,
+        backup,
+        MEMBERS,
+        '--name=n1',
         '--data',
-        newFolder(),
-        `--above=${above}`,
+        data,
+        ...flags,
       ]);
-      const next = Number(/if you restore again, add --above (\d+)/.exec(out)![1]);
-      assert.ok(err === '' && next >= above + 2 ** 32, out + err);
-      above = next;
+      assert.deepEqual([code, readdirSync(data)], [2, []]);
+      await restore(backup, `--token=${/pass --token (\S+) on every host/.exec(err)![1]}`);
+    }
+  });
+
+  it('continues above --above, whatever the time', async () => {
+    const backup = fileOf(backupOf([['a', '1']]));
+    for (const flags of [[], ['--token=any']]) {
+      const { continuesFrom } = await restore(backup, `--above=${9e14}`, ...flags);
+      assert.equal(continuesFrom, 9e14 + 2 ** 32);
     }
   });
 
@@ -136,7 +166,17 @@ describe('a restored cluster', { skip: slow }, () => {
     Object.assign(io.env, { DKVS_ADMIN_PASSWORD: 'revoked', DKVS_ADMIN_PASSWORD_FILE: file });
     const config = fileOf(JSON.stringify({ 'admin-password-file': file }));
     await main(
-      ['restore', archive, MEMBERS, '--name=n1', '--data', newFolder(), '--config', config],
+      [
+        'restore',
+        archive,
+        MEMBERS,
+        `--token=${NOW}`,
+        '--name=n1',
+        '--data',
+        newFolder(),
+        '--config',
+        config,
+      ],
       io,
     );
     assert.ok(io.stdout.text.includes(clusterId), io.stderr.text);

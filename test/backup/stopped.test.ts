@@ -9,6 +9,7 @@ import { index, term } from '../../src/base/log/ids.ts';
 import { acquireDirectoryLock } from '../../src/nodejs/lock/lock.ts';
 import { slow } from '../amount.ts';
 import { runDkvs } from '../cli/run-dkvs.ts';
+import { unmarked } from '../interchange/export-lines.ts';
 import { entryAt, setCommand } from '../kv/commands.ts';
 import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
 
@@ -65,7 +66,10 @@ describe('the state of stopped members', () => {
     ];
     const directory = new MemberDirectory(1).write(entries, 5).saveBelow(newParent(), 'n1');
     const { out } = await runDkvs(['export', '--data', directory]);
-    assert.equal(out, '{"key":"kept","value":"v","expiresAtMs":5000}\n{"key":"a","value":"x"}\n');
+    assert.equal(
+      unmarked(out),
+      '{"key":"kept","value":"v","expiresAtMs":5000}\n{"key":"a","value":"x"}\n',
+    );
   });
 
   it('comes from the log that would win an election', async () => {

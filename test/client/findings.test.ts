@@ -35,6 +35,18 @@ describe('why no node has carried out a command', () => {
       'No node reachable (a:1: host name not found; b:1: not a DKVS client port; c:1: too many clients)',
     ],
     [
+      'the time ends while the leader works',
+      'a:1 answers, b:1 untried, c:1 untried',
+      null,
+      'No reply before the timeout (b:1, c:1: not asked in time)',
+    ],
+    [
+      'the time ends on the way to the leader',
+      'a:1 answers, b:1 untried',
+      text('REDIRECT b:1'),
+      'No reply before the timeout (b:1: not asked in time)',
+    ],
+    [
       'a majority is down',
       'a:1 refused, b:1 unreachable, c:1 answers',
       leaderless({ reached: 1 }),

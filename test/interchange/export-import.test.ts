@@ -17,6 +17,8 @@ import { fc } from '../properties.ts';
 const root = mkdtempSync(join(tmpdir(), 'dkvs-export-'));
 after(() => rmSync(root, { recursive: true, force: true }));
 
+import { unmarked } from './export-lines.ts';
+
 const latin1 = (text: string): string => Buffer.from(text).toString('latin1');
 const pairs = [
   ['greeting', 'hello'],
@@ -56,11 +58,11 @@ describe('dkvs export', () => {
   it('prints the keys of a backup as JSON lines in creation order', async () => {
     const { code, out, err } = await runDkvs(['export', '--from', backup]);
     assert.equal(code, 0, err);
-    assert.equal(out, LINES);
+    assert.equal(unmarked(out), LINES);
     const file = join(root, 'lines');
     const into = await runDkvs(['export', file, '--from', backup]);
     assert.equal(into.err, `${file}: 5 keys\n`);
-    assert.equal(readFileSync(file, 'utf8'), LINES);
+    assert.equal(unmarked(readFileSync(file, 'utf8')), LINES);
     const again = await runDkvs(['export', file, '--from', backup]);
     assert.equal(again.code, 2);
     assert.match(again.err, /lines already exists\n {2}name another file, or add --force/);
@@ -70,7 +72,7 @@ describe('dkvs export', () => {
   it('says that it writes JSON lines if the name promises a different format', async () => {
     const file = join(root, 'out.csv');
     const { code, err } = await runDkvs(['export', file, '--from', backup]);
-    assert.deepEqual([code, readFileSync(file, 'utf8')], [0, LINES]);
+    assert.deepEqual([code, unmarked(readFileSync(file, 'utf8'))], [0, LINES]);
     assert.match(err, /out.csv has uncompressed JSON lines/);
   });
 

@@ -172,7 +172,7 @@ describe('the count that a source states', () => {
   it('is compared with the elements of a packed collection', async () => {
     const { code, err } = await dryRun(listFile(listpack(['a', 'b'].map(short), 3)));
     assert.equal(code, 1);
-    assert.match(err, /a packed collection has 2 elements, but says that it has 3/);
+    assert.match(err, /a packed collection has 2 elements, but says that it has 3 \(key "/);
     const early = await dryRun(listFile(listpack([short('a'), '\xff', short('b')], 0xffff)));
     assert.match(early.err, /a packed collection is corrupt/);
   });
@@ -263,11 +263,16 @@ describe('an RDB file', () => {
     assert.deepEqual(kv.plain('XAUTOCLAIM s g other 60000 0 JUSTID'), ['0-0', ['1-1', '2-1'], []]);
   });
 
-  it('must have as many entries as its stream says', async () => {
-    const file = latin1(
-      released.toString('latin1').replace('\xff\x03\x03\x01', '\xff\x04\x03\x01'),
-    );
-    assert.match((await dryRun(file)).err, /a stream has 3 entries, but says that it has 4/);
+  it('has the entries that exist, if the length of its stream is wrong', async () => {
+    for (const length of ['\x02', '\x04']) {
+      const wrong = released
+        .toString('latin1')
+        .replace('\xff\x03\x03\x01', `\xff${length}\x03\x01`);
+      assert.notEqual(wrong, released.toString('latin1'));
+      const kv = newKv();
+      const { code, err } = await importInto(kv, latin1(`${wrong.slice(0, -8)}${'\0'.repeat(8)}`));
+      assert.deepEqual([code, kv.plain('XLEN s')], [0, 3], err);
+    }
   });
 
   it('is imported only with --skip if it is the base of an append-only directory', async () => {
@@ -368,13 +373,4 @@ it('an import of a directory says what to import instead', async () => {
   const { code, err } = await dryRun('', directory);
   assert.equal(code, 2);
   assert.match(err, /is an append-only directory of Redis\n.*run SAVE in Redis/);
-});
-
-it('an import of an empty input warns that the program before it may have failed', async () => {
-  const { code, err } = await importInto(newKv(), '');
-  assert.equal(code, 0);
-  assert.match(
-    err,
-    /^warning: the input is empty; the program that wrote it has failed, or .*\n0 keys/,
-  );
 });

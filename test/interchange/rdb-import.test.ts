@@ -4,8 +4,9 @@ import { gzipSync } from 'node:zlib';
 import { Crc64 } from '../../src/interchange/redis/crc64.ts';
 import { residentSetBytes } from '../../src/nodejs/memory/resident-set.ts';
 import { slow } from '../amount.ts';
+import { FakeServer } from '../cli/fake-server.ts';
 import { newKv } from '../cli/test-machine-server.ts';
-import { dryRun, fileOf, importInto, latin1, text } from './importing.ts';
+import { dryRun, fileOf, importInto, latin1, runImport, text } from './importing.ts';
 import { contentOf } from './key-content.ts';
 import { dataCommands, fieldExpiryCommands, samples, streamCommands } from './rdb-samples.ts';
 
@@ -81,36 +82,32 @@ describe('dkvs import of an RDB file', () => {
     assert.match(both.err, /left out: later changes: they follow the snapshot/);
   });
 
-  it('takes one database, and names the others', async () => {
+  it('keeps the numbers of databases, unless the user names a target', async () => {
     const key = (name: string) => `\x00${text(name)}${text('v')}`;
-    const file = fileOf('\xfe\x02', key('a'), key('b'), '\xfe\x05', key('c'), key('d'));
-    const first = await dryRun(file);
-    assert.match(first.err, /^left out: database 5: this import takes database 2; --db 5/m);
-    assert.match(first.err, /^2 keys can be imported, 1 left out$/m);
-    const kv = newKv();
-    const { code, err } = await importInto(kv, file, '--db', '5');
-    assert.equal(code, 0);
-    assert.match(
-      err,
-      /^warning: database 2 has keys, which --db 2 imports\nwarning: .* pass --database 5\n2 keys set\n$/,
-    );
-    assert.deepEqual(kv.plain('EXISTS c d a b'), 2);
-    assert.match((await dryRun(file, '--db', '1')).err, /^warning: database 1 has no keys$/m);
-  });
-
-  it('says that a database goes into database 0, unless the user has chosen the target', async () => {
-    const file = fileOf('\xfe\x02', `\x00${text('a')}${text('v')}`);
-    const kv = newKv();
-    for (const { code, err } of [await dryRun(file), await importInto(kv, file)]) {
-      assert.equal(code, 0);
-      assert.match(
-        err,
-        /^warning: the keys of database 2 go into database 0.*--all-databases\n1 key/,
-      );
+    const [one, two] = [
+      fileOf('\xfe\x01', key('a')),
+      fileOf('\xfe\x02', key('a'), '\xfe\x05', key('b')),
+    ];
+    for (const [file, flags, code, written, said] of [
+      [one, [], 0, ['a in 1'], /^1 key set\n$/],
+      [one, ['--database=0'], 0, ['a in 0'], /^1 key set\n$/],
+      [one, ['--db=3'], 0, [], /database 3 has no keys/],
+      [two, [], 0, ['a in 2', 'b in 5'], /^2 keys set\n$/],
+      [two, ['--db=5'], 0, ['b in 5'], /database 2 has keys, which --db 2 imports/],
+      [two, ['--db=5', '--database=1'], 0, ['b in 1'], /1 key set/],
+      [two, ['--database=1'], 1, ['a in 1'], /database 5: it has keys, .*--db 2/],
+      [fileOf('\xfe\x14', key('a')), ['--db=20'], 1, [], /--db 20 --database NUMBER/],
+    ] as const) {
+      const sets: string[] = [];
+      const server: FakeServer = await FakeServer.listen(([name, first]) => {
+        if (name === 'SET') sets.push(`${first} in ${server.database}`);
+        return name === 'SET' || name === 'SELECT' ? '+OK\r\n' : '-ERR unknown command\r\n';
+      });
+      const result = await runImport(file, '--connect', server.address, '--timeout=120s', ...flags);
+      await server.close();
+      assert.deepEqual([result.code, sets], [code, written], result.err);
+      assert.match(result.err, said);
     }
-    assert.equal(kv.plain('GET a'), 'v');
-    for (const flag of ['--all-databases', '--database=0', '--database=2'])
-      assert.equal((await dryRun(file, flag)).err, '1 key can be imported\n');
   });
 
   it('says how old the file is', async () => {

@@ -3,16 +3,15 @@ import { sha256 } from '../../base/bytes/sha256.ts';
 import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { CLUSTER_ID_BYTES } from '../../base/log/cluster-id.ts';
 import type { Revision } from '../../base/log/ids.ts';
-import { raisedRevision } from '../../kv/snapshot/raised-state.ts';
 import { encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membersImage } from '../../replica/peers/identity-store.ts';
 import type { SnapshotMeta } from '../../storage/snapshot/snapshot-file.ts';
-import { BackupError } from '../error.ts';
 import type { SelectedState, Selection } from '../replay/skip.ts';
 import { asBackup } from '../replay/state-backup.ts';
 import { type BackupInput, configurationOf } from '../snapshot/backup-input.ts';
 import type { WholeSnapshot } from '../snapshot/snapshot-stream.ts';
 import type { HistorySource } from '../sources/history-source.ts';
+import { firstRevision } from './first-revision.ts';
 
 /*
  * Each host restores its own member, and all must get the same cluster without communicating. So the
@@ -47,6 +46,8 @@ export interface RestoreChoices {
   readonly token: string;
   /** The highest known revision of the old cluster, or 0. */
   readonly above: number;
+  /** The time of this restore, which puts its revisions above those of earlier ones; null if unknown. */
+  readonly timeMs: number | null;
   readonly resetMs: number | null;
   /** Makes the slow hash of the administrator's new password; null if there is none. */
   readonly hashPassword: ((salt: Uint8Array) => Promise<string>) | null;
@@ -95,13 +96,11 @@ export function replayedInput(
 export async function restoredCluster(
   { snapshot, shape, state }: WholeSnapshot,
   { content, above: inSource }: RestoreInput,
-  { above, hashPassword, members, resetMs, token }: RestoreChoices,
+  { above, hashPassword, members, resetMs, timeMs, token }: RestoreChoices,
 ): Promise<RestoredCluster> {
-  const last = Math.max(state.revision, above, inSource);
-  const revision = raisedRevision(last);
-  if (revision === null) {
-    throw new BackupError(`revision ${last} is too high to continue from`);
-  }
+  const highest = Math.max(state.revision, inSource);
+  const source = { revision: state.revision, clockMs: state.clockMs, highest };
+  const revision = firstRevision(source, above, timeMs);
   const known = new ByteWriter();
   if (resetMs !== null) known.rawText('reset clock').u64(resetMs);
   known.rawText(LABEL).u64(snapshot.id).u64(snapshot.index).u64(snapshot.term);

@@ -14,6 +14,7 @@ export interface ParsedArguments {
 interface Word {
   readonly word: Argument;
   readonly flag: Flag | null;
+  readonly isAfterDashes?: true;
 }
 
 interface Flag {
@@ -48,6 +49,7 @@ export function parseArguments(
     if (flag === null || data.has(item)) positionals.push(word);
     else flags.set(flag.name, [...(flags.get(flag.name) ?? []), flagValue(flag, specs, syntax)]);
   }
+  if (!flags.has('help')) checkNoFlagAmongData(words, data, syntax);
   return { flags, positionals };
 }
 
@@ -89,6 +91,39 @@ function flagsAsData(words: readonly Word[], syntax: string): ReadonlySet<Word> 
   return isArgumentDue(syntax, given) ? new Set() : data;
 }
 
+/**
+ * Refuses a flag between two arguments if it could be one itself: an element of a list of any length, as
+ * in `dkvs rpush k a --json b`, or the value before an option, as in `dkvs set k --json NX`.
+ * @param data the words that only look like flags
+ * @throws CliError
+ */
+function checkNoFlagAmongData(
+  words: readonly Word[],
+  data: ReadonlySet<Word>,
+  syntax: string,
+): void {
+  if (syntax === '' || syntax.startsWith('SUBCOMMAND')) return;
+  const options: readonly string[] = syntax.replace(/^[^[]*/, '').match(/\b[A-Z]+\b/g) ?? [];
+  const given: string[] = [];
+  let between: Flag | null = null;
+  for (const item of words) {
+    if (item.isAfterDashes) return;
+    if (item.flag !== null && item.flag.name !== STDIN && !data.has(item)) {
+      if (given.length > 0) between ??= item.flag;
+      continue;
+    }
+    const isOption = isArgumentDue(syntax, given) && options.includes(textOf(item));
+    if (between !== null && (isOpenEnded(syntax) || isOption)) {
+      throw usageError(
+        `--${between.name} can mean a flag or data here`,
+        'put flags before or after all arguments, and `--` before arguments that look like flags',
+      );
+    }
+    between = null;
+    given.push(textOf(item));
+  }
+}
+
 const textOf = ({ word }: Word): string => argumentText(word);
 
 function splitWords(argv: readonly Argument[], specs: readonly OptionSpec[]): readonly Word[] {
@@ -96,7 +131,12 @@ function splitWords(argv: readonly Argument[], specs: readonly OptionSpec[]): re
   for (let i = 0; i < argv.length; i++) {
     const word = argv[i]!;
     if (word === '--') {
-      return [...words, ...argv.slice(i + 1).map((data) => ({ word: data, flag: null }))];
+      return [
+        ...words,
+        ...argv
+          .slice(i + 1)
+          .map((data) => ({ word: data, flag: null, isAfterDashes: true as const })),
+      ];
     }
     const text = word === '-h' ? '--help' : argumentText(word);
     if (!text.startsWith('--')) {

@@ -16,7 +16,9 @@ import type { CliCommand, CommandArguments } from '../command.ts';
 import { connectOptions, nodesOf, readLevelOf, readsOption, withClient } from '../connect.ts';
 import { findLeader, isAboutPrograms } from '../monitor/at-leader.ts';
 import type { Io } from '../output/io.ts';
+import { failureIn } from '../output/partial-reply.ts';
 import { formatAnswer, formatOf } from '../output/reply-format.ts';
+import { SubscriberCounts } from '../subscriber-counts.ts';
 
 const stdinOption: OptionSpec = flag('stdin', 'read the exact value from standard input');
 
@@ -57,7 +59,7 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
   { name: 'hotkeys', summary: 'Measures the hottest keys as Redis does: START, GET, STOP, RESET.' },
   { name: 'memory', summary: 'Shows how much a key counts for: USAGE.' },
   { name: 'object', summary: 'Shows how a key is stored: ENCODING, REFCOUNT.' },
-  { name: 'pubsub', summary: 'Shows channels with subscribers on a node: CHANNELS, NUMSUB.' },
+  { name: 'pubsub', summary: 'Shows the subscribers of all nodes: CHANNELS, NUMSUB, NUMPAT.' },
   { name: 'script', summary: 'Manages the scripts for EVALSHA: LOAD, EXISTS, FLUSH.' },
   { name: 'slowlog', summary: 'Shows the commands that were slow on a node: GET, LEN, RESET.' },
   { name: 'xgroup', summary: 'Manages the consumer groups of a stream: CREATE, SETID, DESTROY.' },
@@ -85,6 +87,9 @@ async function commandAtLeader(
   return reply;
 }
 
+const countsOf = (client: Client, settings: Settings): SubscriberCounts =>
+  new SubscriberCounts(client, settings.duration('timeout', 1));
+
 function leaderNote(name: string): readonly string[] {
   const words = subcommandsOf(name).map((spec) => spec.name.toUpperCase().split('|'));
   const names = words.filter(isAboutPrograms).map(([, subcommand]) => subcommand!);
@@ -110,7 +115,7 @@ const containerCommands: readonly CliCommand[] = CONTAINERS.map(({ name, summary
     const send = (client: Client) =>
       isAboutPrograms(request) && nodesOf(settings).length > 1
         ? commandAtLeader(client, request, settings, io)
-        : client.command(request);
+        : countsOf(client, settings).answer(request, () => client.command(request));
     const reply = await withClient(settings, io, send, exactlyOnce);
     io.stdout.write(formatAnswer(request, reply, formatOf(settings, io.stdout)));
     return ExitCode.Ok;
@@ -168,13 +173,16 @@ async function runDataCommand(
   const reads = isRead(spec) ? readLevelOf(settings) : undefined;
   const send = async (client: Client) => {
     if (reads === 'stale') return await client.readStale(request);
-    return { value: await client.command(request, { reads }), ageMs: null };
+    const plainly = () => client.command(request, { reads });
+    return { value: await countsOf(client, settings).answer(request, plainly), ageMs: null };
   };
   const { value: reply, ageMs } = await withClient(settings, io, send, true).catch((error) =>
     throwFor(spec, error),
   );
   io.stdout.write(formatAnswer(request, reply, format));
   if (reads === 'stale') io.stderr.write(`${ageText(ageMs)}\n`);
+  const failure = failureIn(request, reply);
+  if (failure !== null) throw failure;
   return exitCodeOf(spec, args, reply);
 }
 

@@ -39,7 +39,7 @@ export const command: CliCommand = {
     '"fieldsExpireAtMs". Keys are in creation order, except that keys changed during the export',
     'may come earlier. All databases are included, and a key outside database 0 has "database".',
     'The export contains every write acknowledged before the command started. Without FILE it goes to',
-    'standard output; then a failure of the node ends the command.',
+    'standard output; then a failure of the node ends the command, and dkvs import refuses the output.',
     'With --from, it is read from a backup or an archive. With --data, it is read from the data',
     'directories of stopped members, which stay as they are. Name all directories that are left: only a',
     'majority has every acknowledged write.',
@@ -81,7 +81,7 @@ export const command: CliCommand = {
       if (isBackup && !settings.has('data') && !needsLog(settings)) {
         await withBackup(settings.text('from'), io, (backup) => readFrom(backup, lines));
       } else await readState(lines, settings, io);
-      lines.writeOut();
+      lines.end();
       await target.publish();
       if (!isStandardOutput(file)) {
         io.stderr.write(`${target.name}: ${counted(lines.count, 'key')}\n`);

@@ -39,27 +39,26 @@ export const command: CliCommand = {
   name: 'import',
   group: 'cluster',
   summary: 'Imports keys from an export, or from Redis or Valkey.',
-  usage: '[FILE | --from URL] [--all-databases] [--nx] [--skip] [--dry-run]',
+  usage: '[FILE | --from URL] [--db NUMBER] [--nx] [--skip] [--dry-run]',
   description: [
     'The file has JSON lines, as dkvs export writes them, or is a dump.rdb of Redis 2.4 to 8 or Valkey.',
     'It may be compressed with gzip. Keys that have expired are skipped. If a key occurs twice, the later',
     'one wins. The import is not a transaction: other clients see the keys arrive one by one.',
-    'With --from, it copies one database of a running Redis or Valkey, or all masters of a Redis Cluster.',
+    'With --from, it copies a running Redis or Valkey, or all masters of a Redis Cluster.',
     'Keys that change meanwhile arrive as they were when they were read. REDISCLI_AUTH can hold the',
     'password.',
-    'The keys of an export go back into their databases. From Redis, one database goes into --database,',
-    'which is 0 by default, or with --all-databases each into its own.',
+    'Each database keeps its number. --db takes only one, and --database puts it into another.',
     'It stops at the first key that DKVS cannot store exactly, and prints how many keys were set. With',
     '--skip it names such keys and continues. --dry-run names them beforehand. It needs no cluster, but',
     'takes the size limits from the one that --connect names.',
     'In DKVS, each write takes effect once, also in a failover. It waits up to ten times --timeout.',
-    'An empty input is only a warning. So in a script, put set -o pipefail before a pipe into the import.',
+    'An empty input is an error, and so is an export or an RDB file that was cut off.',
   ],
   examples: [
     'dkvs import all.jsonl',
     'dkvs import all.jsonl --nx',
     'dkvs import dump.rdb --dry-run',
-    'dkvs import --from redis://copier@10.0.0.5:6379/0',
+    'dkvs import --from redis://copier@10.0.0.5:6379',
     'dkvs import --from rediss://10.0.0.5 --from-tls-ca ca.pem',
     'redis-cli --rdb - | dkvs import',
     'dkvs export | dkvs import',
@@ -69,18 +68,20 @@ export const command: CliCommand = {
     ...serverOptions,
     flag('nx', 'keep the values of existing keys, and name those that differ'),
     flag('skip', 'leave out what cannot be imported, and name it'),
+    { ...flag('partial', 'accept an export that lacks its last lines'), flagOnly: true },
     flag('dry-run', 'only read, and name what cannot be imported'),
-    option('db NUMBER', 'the database to import from a file'),
+    option('db NUMBER', 'the only database to import'),
     { ...databaseOption, summary: 'the database to import into' },
-    flag('all-databases', 'import each database into the one with its number'),
+    flag('all-databases', 'import all databases, even if --from ends with /0'),
     jsonOption,
   ],
   async run({ settings, positionals }, io) {
     const [file, ...more] = positionals;
     if (more.length > 0) throw usageError('import takes one file', 'usage: dkvs import FILE');
-    if (settings.has('from') && (file !== undefined || settings.has('db'))) {
-      throw usageError("--from can't be combined with a file or --db");
-    }
+    if (settings.has('from') && file !== undefined)
+      throw usageError("--from can't be combined with a file");
+    if (settings.has('from') && settings.flag('partial'))
+      throw usageError('--partial needs a file');
     const other = serverOptions.find(({ name }) => settings.has(name));
     if (other !== undefined && !settings.has('from'))
       throw usageError(`--${other.name} needs --from`);
@@ -156,22 +157,30 @@ async function openSource(
 ): Promise<Source> {
   if (settings.has('from')) {
     const address = await serverAddressOf(settings, io.env);
-    return foundOnServer(address, limits, now, choiceOf(settings, address.database));
+    const choice = choiceOf(settings, address.database);
+    const database = settings.flag('all-databases') ? null : address.database;
+    return foundOnServer({ ...address, database }, limits, now, choice);
   }
   const chunks = file === '-' ? io.input.chunks() : chunksOf(file);
   const name = file === '-' ? STANDARD_INPUT : file;
-  const database = settings.has('db') ? settings.count('db', 0, DATABASE_MAX) : null;
   return {
-    found: foundInFile(chunks, name, limits, choiceOf(settings, database)),
+    found: foundInFile(chunks, name, {
+      limits,
+      now,
+      choice: choiceOf(settings, null),
+      isPartial: settings.flag('partial'),
+    }),
     close: () => {},
   };
 }
 
-/** @param from the database that the user has named in the source @throws CliError */
-function choiceOf(settings: Settings, from: number | null): DatabaseChoice {
+/** @param inUrl the database in --from. Many URLs end with /0 by habit, which is not a choice.
+ *  @throws CliError */
+function choiceOf(settings: Settings, inUrl: number | null): DatabaseChoice {
+  const from = settings.has('db') ? settings.count('db', 0, DATABASE_MAX) : inUrl || null;
+  if (inUrl && inUrl !== from) throw usageError('--db and --from name different databases');
   const into = chosenDatabase(settings);
-  if (!settings.flag('all-databases')) return { from, into };
-  if (from === null && into === null) return { from: 'all', into };
+  if (!settings.flag('all-databases') || (from === null && into === null)) return { from, into };
   throw usageError(
     "--all-databases can't be combined with --db, --database, or a URL that names one",
   );

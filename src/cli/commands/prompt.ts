@@ -27,8 +27,8 @@ export const command: CliCommand = {
     'that start with a space or may contain a password. To disable it, set --history-file to an empty',
     'string.',
     'From a pipe, each line is a command, with quotes as in redis-cli: "\\x00\\n", \'literal\'. Each reply',
-    'starts on a new line; an empty line means that the key does not exist. Errors go to standard error,',
-    'and the exit code is that of the first error.',
+    'starts on a new line; an empty line means a missing key or an error. Errors go to standard error,',
+    'and the exit code is that of the first. A failed SELECT, AUTH or MULTI ends the input.',
   ],
   examples: [
     'dkvs prompt --connect 10.0.0.1:7001,10.0.0.2:7001',

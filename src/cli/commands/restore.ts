@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { entryText } from '../../backup/replay/point.ts';
 import type { RestoreChoices, RestoreInput } from '../../backup/restore/identity.ts';
@@ -22,6 +21,7 @@ import type { CliCommand } from '../command.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { newPasswordOption, passwordHasher, usersWarning } from '../restore/administrator.ts';
 import { checkHasNoMembers, checkIsFree, NewDirectories } from '../restore/new-directories.ts';
+import { occasionOf, occasionOptions } from '../restore/occasion.ts';
 import { resetClockOption, resetTimeOf, timeWarning } from '../restore/reset-clock.ts';
 import { withRestoreInput } from '../restore/restore-input.ts';
 import { QUIET } from '../sources/monitor.ts';
@@ -40,21 +40,19 @@ export const command: CliCommand = {
   name: 'restore',
   group: 'cluster',
   summary: 'Creates the data directories of a new cluster from a backup or an archive.',
-  usage: 'SOURCE… --data DIR [--until POINT] [--skip INDEX] [--name NAME --cluster MEMBERS]',
+  usage:
+    'SOURCE… --data DIR [--until POINT] [--skip INDEX] [--name NAME --cluster MEMBERS --token TIME]',
   description: [
     'A SOURCE is a backup, an archive, or the data directory of a stopped member. Several are joined, and',
     'restored up to their end or --until. A backup may be a gzip file, a pipe, or - for standard input.',
     'With --name and --cluster, the command creates the data directory of one member. Run it on every',
-    'host with the same backup and --cluster, then start each node with the same --name, --cluster and',
+    'host with the same backup, --cluster and --token, then start each node with the same --name, --cluster and',
     "--data. Restore all members: an empty one can't join them.",
     'Without --name and --cluster, it creates the directories of a local cluster for dkvs cluster --data.',
     "The result is a new cluster with its own id, so members of the old cluster can't join it. Its new",
-    'revisions, and so its fencing tokens, are higher than all of the old cluster. The order of SCAN',
+    'revisions, and so its fencing tokens, are higher than all of the old cluster and of earlier restores. The order of SCAN',
     'continues from the backup. The whole backup is verified before anything is written, and a directory',
     'that contains files is never changed.',
-    'Restoring the same backup to the same members again gives the same cluster id. If a node of the',
-    'first restore may still be running, use another --token. With --above, the new revisions are also',
-    'higher than those of the first restore.',
     'Users and passwords are those of the restored moment. --admin-password-file lets you in again.',
     '--reset-clock is for a cluster whose time is in the future. If each host restores its own member,',
     'give all the same current time, as in --reset-clock=2027-01-31T10:15:00Z.',
@@ -63,7 +61,7 @@ export const command: CliCommand = {
     'dkvs restore monday.backup --data ./restored && dkvs cluster --data ./restored',
     'dkvs restore ./archive --until "2026-12-27 10:15" --data ./restored',
     'zstd -dc monday.backup.zst | dkvs restore - --data ./restored',
-    'dkvs restore monday.backup --name n1 --data /var/lib/dkvs \\',
+    'dkvs restore monday.backup --name n1 --data /var/lib/dkvs --token 2027-01-31T10:15:00Z \\',
     '  --cluster n1=10.0.0.1:7001,n2=10.0.0.2:7001,n3=10.0.0.3:7001',
   ],
   options: [
@@ -73,11 +71,7 @@ export const command: CliCommand = {
     option('cluster NAME=HOST:PORT,…', 'all members of the new cluster, as for serve'),
     localOption('nodes', 'size of a local cluster'),
     localOption('port', 'port of the first node of a local cluster'),
-    option('token TEXT', 'one token for all members, and a new one for each restore'),
-    option(
-      'above REVISION',
-      'a revision of the last restore that clients have used; 0 if there was none',
-    ),
+    ...occasionOptions,
     newPasswordOption,
     resetClockOption,
     jsonOption,
@@ -99,11 +93,7 @@ export const command: CliCommand = {
     const { revision, count: keys } = backup.state;
     const { revision: continuesFrom } = cluster;
     const clusterId = hex(cluster.clusterId);
-    const warnings = [
-      timeWarning(backup.state.clockMs, plan.resetMs),
-      usersWarning(restore),
-      settings.has('above') ? null : WITHOUT_ABOVE,
-    ];
+    const warnings = [timeWarning(backup.state.clockMs, plan.resetMs), usersWarning(restore)];
     for (const warning of warnings) if (warning !== null) io.stderr.write(`warning: ${warning}\n`);
     if (settings.flag('json')) {
       const directories = plan.restored.map(({ member, directory }) => {
@@ -121,7 +111,7 @@ export const command: CliCommand = {
       `restored ${names} of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}\n` +
         (isReplayed ? point : '') +
         `  new revisions are above ${continuesFrom}\n` +
-        `  if you restore again, add --above ${continuesFrom}\n` +
+        (plan.timeMs === null ? `  if you restore again, add --above ${continuesFrom}\n` : '') +
         `  ${nextStep(plan, settings)}\n`,
     );
     return ExitCode.Ok;
@@ -151,13 +141,6 @@ async function restoreAll(source: RestoreInput, plan: RestorePlan) {
   }
 }
 
-const WITHOUT_ABOVE =
-  'if clients have used another restore of this cluster, fencing tokens and positions of feeds may go back. ' +
-  'Then restore again with --above and a revision of that restore; --above 0 says that there was none';
-
-/** The upper limit for --above: the highest number that `Settings.count` can parse. */
-const ABOVE_MAX = 10 ** 15 - 1;
-
 interface RestorePlan extends RestoreChoices {
   readonly isLocal: boolean;
   readonly restored: readonly Omit<RestoredMember, 'disk'>[];
@@ -165,17 +148,20 @@ interface RestorePlan extends RestoreChoices {
 
 function planOf(settings: Settings): RestorePlan {
   const data = settings.text('data');
-  const token = settings.has('token') ? settings.text('token') : '';
-  const above = settings.has('above') ? settings.count('above', 0, ABOVE_MAX) : 0;
   const hashPassword = passwordHasher(settings);
   if (!settings.has('cluster')) {
     if (settings.has('name')) throw usageError('--name needs --cluster');
     const members = numberedMembers(clusterMembers(settings));
     const restored = members.map((member) => ({ member, directory: join(data, member.name) }));
-    // A local restore needs no other host to derive the same cluster id, so the id can be random.
-    const localToken = token === '' ? hex(randomBytes(16)) : token;
     const resetMs = resetTimeOf(settings, false);
-    return { isLocal: true, members, token: localToken, above, resetMs, hashPassword, restored };
+    return {
+      isLocal: true,
+      members,
+      ...occasionOf(settings, false),
+      resetMs,
+      hashPassword,
+      restored,
+    };
   }
   const members = numberedMembers(parseMembers(settings.text('cluster')));
   const member = members.find(({ name }) => name === settings.text('name'));
@@ -190,8 +176,7 @@ function planOf(settings: Settings): RestorePlan {
   return {
     isLocal: false,
     members,
-    token,
-    above,
+    ...occasionOf(settings, members.length > 1),
     resetMs,
     hashPassword,
     restored: [{ member, directory: data }],

@@ -19,7 +19,7 @@ export const command: CliCommand = {
     'expired or flushall), the key, and the new value. --json prints objects with revision, event, key,',
     'value and next, the revision to continue from with --from.',
     'It survives failures of nodes, and runs until Ctrl-C, or until it writes to a closed pipe. If the',
-    'cluster no longer has all changes since --from, or the keys that the user may read have changed,',
+    "cluster hasn't reached --from or lacks changes since, or the keys that the user may read have changed,",
     'it ends with exit code 1 and names the revision to continue from.',
   ],
   examples: [
@@ -48,15 +48,14 @@ export const command: CliCommand = {
       ? settings.count('count', 1, MAX_SAFE_INTEGER)
       : Number.POSITIVE_INFINITY;
     const lineOf = settings.flag('json') ? jsonLine : textLine;
+    let count = 0;
     const interruption = new Interruption(io);
     try {
       await withClient(settings, io, async (client) => {
-        const begin = await firstRevision(client, from, io);
+        const begin = await firstRevision(client, from);
         const onTrouble = (reason: string | null) => report(reason, io);
         const { signal } = interruption;
-        let count = 0;
         for await (const change of client.changes(prefix, { from: begin, signal, onTrouble })) {
-          if (change.revision < (from ?? 0)) continue;
           io.stdout.write(`${lineOf(change)}\n`);
           await interruption.before(io.stdout.flushed());
           count++;
@@ -68,18 +67,20 @@ export const command: CliCommand = {
     } finally {
       interruption.release();
     }
-    return ExitCode.Ok;
+    if (count >= countMax || !settings.has('count')) return ExitCode.Ok;
+    throw new CliError(ExitCode.Other, `interrupted after ${count} of ${countMax} changes`);
   },
 };
 
 /** Finds the revision at which the watch begins. Fails within the time limit if no node answers. */
-async function firstRevision(client: Client, from: number | null, io: Io): Promise<number> {
+async function firstRevision(client: Client, from: number | null): Promise<number> {
   const next = await client.nextRevision();
-  if (from !== null && from > next) {
-    io.stderr.write(`dkvs: the next revision is ${next}: waiting for revision ${from}\n`);
-  }
-  // The library refuses a revision in the future.
-  return Math.min(from ?? next, next);
+  if (from === null || from <= next) return from ?? next;
+  throw new CliError(
+    ExitCode.Other,
+    `Revision ${from} is in this cluster's future, so it may belong to another cluster.`,
+    `Read the keys again, and then continue with --from ${next}.`,
+  );
 }
 
 function report(reason: string | null, io: Io): void {

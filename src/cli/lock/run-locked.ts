@@ -56,6 +56,7 @@ export async function runLocked(
     endForwarding();
   }
   if (exitCode === null) return LOST;
+  await child.release();
   await release(key, log);
   return exitCode;
 }
@@ -124,13 +125,12 @@ function whileHeld(
   log: LockLog,
 ): Promise<number | null> {
   return new Promise((resolve, reject) => {
-    let isLost = false;
+    let stopped: Promise<void> | null = null;
     const check = () => {
       const reason = lease.check();
-      if (reason === null || isLost) return;
-      isLost = true;
+      if (reason === null || stopped !== null) return;
       log.report({ kind: 'lost', reason });
-      child.stop(graceMs).then((isStopped) => {
+      stopped = child.stop(graceMs).then((isStopped) => {
         if (!isStopped) log.report({ kind: 'not-stopped' });
       }, reject);
     };
@@ -140,7 +140,7 @@ function whileHeld(
         // The lock is checked once more, because it may have expired unnoticed while this process was
         // suspended.
         check();
-        resolve(isLost ? null : exitCode);
+        resolve(stopped?.then(() => null) ?? exitCode);
       }, reject)
       .finally(() => clearInterval(timer));
   });

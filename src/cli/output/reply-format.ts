@@ -50,6 +50,14 @@ export function formatReply(value: RespValue, format: OutputFormat): Uint8Array 
   }
 }
 
+/** The line that stands for a failed command, so that later replies keep their places. */
+export function formatFailure(message: string, format: OutputFormat): Uint8Array {
+  if (format === 'json') return utf8Encode(`${JSON.stringify({ error: message })}\n`);
+  if (format === 'csv')
+    return concatBytes([utf8Encode('ERROR,'), csvText(utf8Encode(message)), NEWLINE]);
+  return format === 'raw' ? NEWLINE : new Uint8Array(0);
+}
+
 /** Commands whose reply is a page of text, which `human` prints unquoted, as redis-cli does. */
 const PAGES: ReadonlySet<string> = new Set([
   ...['info', 'lolwut', 'status'],

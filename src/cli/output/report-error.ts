@@ -8,7 +8,7 @@ const LOGIN = /\b((?:redis|valkey|dkvs)s?:\/\/?)(?!\/|\[?user:password@)\S*@/gi;
 const PASSWORD_PARAMETER = /([?&,]password=)\S+/gi;
 
 /** Errors quote arguments, and a URL may have been given in place of any of them. */
-const withoutLogins = (text: string): string =>
+export const withoutLogins = (text: string): string =>
   text.replace(PASSWORD_PARAMETER, '$1(hidden)').replace(LOGIN, '$1(hidden)@');
 
 /**

@@ -1,6 +1,7 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { linesText } from '../../base/texts.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { recentLines, waterfallLines } from '../explain/waterfall.ts';
 import type { Io } from '../output/io.ts';
 import { formatAnswer } from '../output/reply-format.ts';
@@ -17,10 +18,20 @@ export async function answerTo(
   words: readonly Uint8Array[],
   io: Io,
   signal: AbortSignal,
-): Promise<string | Uint8Array> {
+): Promise<{ readonly reply: RespValue; readonly printed: string | Uint8Array }> {
   const sentMs = performance.now();
   const reply = await session.run(words, signal);
   const clientUs = Math.round((performance.now() - sentMs) * 1000);
+  return { reply, printed: await formatted(session, words, reply, clientUs, io) };
+}
+
+async function formatted(
+  session: Session,
+  words: readonly Uint8Array[],
+  reply: RespValue,
+  clientUs: number,
+  io: Io,
+): Promise<string | Uint8Array> {
   if (session.format === 'human' && reply.kind === 'bulk') {
     const name = byteString(words[0]!).toLowerCase();
     if (name === 'status') return linesText(await nodeLines(session, io));

@@ -177,11 +177,12 @@ export class Prompt {
 
   /** Runs a complete command. @returns whether the prompt should end. */
   private async runText(text: string, signal: AbortSignal): Promise<boolean> {
+    const words = wordsOf(text);
+    if (words === null || text.includes(NOT_UTF8)) this.session.abortTransaction();
     if (text.includes(NOT_UTF8)) {
       const hint = 'set the terminal to UTF-8, and write other bytes as in "caf\\xe9"';
       throw usageError('the line is not UTF-8 text', hint);
     }
-    const words = wordsOf(text);
     if (words === null) {
       throw usageError(
         'a closing quote must be followed by a space or the end of the line',
@@ -207,7 +208,7 @@ export class Prompt {
     const { session, io } = this;
     const startedMs = performance.now();
     try {
-      io.stdout.write(await answerTo(session, words, io, signal));
+      io.stdout.write((await answerTo(session, words, io, signal)).printed);
     } catch (error) {
       this.tell(error);
     }

@@ -15,6 +15,7 @@ import { requiredTls, type Security, secureClient } from '../connect.ts';
 import { findLeader, isAboutPrograms } from '../monitor/at-leader.ts';
 import { asCliError } from '../output/client-errors.ts';
 import type { OutputFormat } from '../output/reply-format.ts';
+import { SubscriberCounts } from '../subscriber-counts.ts';
 import { commandNames } from './completion.ts';
 import { TypedTransaction } from './typed-transaction.ts';
 
@@ -28,6 +29,7 @@ export class Session {
   /** The read level of this prompt; undefined uses the default of the nodes. */
   reads: ReadLevel | undefined;
   private transaction = new TypedTransaction();
+  private subscribers: SubscriberCounts;
   isTimed = false;
   /** The last SELECT was refused, so FLUSHDB would empty a database that the user didn't mean. */
   private isSelectRefused = false;
@@ -45,11 +47,24 @@ export class Session {
     this.format = format;
     this.security = security;
     this.client = this.connected(nodes, security, database);
+    this.subscribers = new SubscriberCounts(this.client, timeoutMs);
+  }
+
+  /** Whether commands are being queued for EXEC. */
+  get isInTransaction(): boolean {
+    return this.transaction.isOpen;
+  }
+
+  /** Called for a line that can't be read, without which a transaction must not run. */
+  abortTransaction(): void {
+    this.transaction.abort();
   }
 
   /** Connects to another cluster, with the present login and database unless a URL has them.
    *  @throws UsageError or CliError, and keeps the present connection. */
   connectTo(target: ClusterTarget): void {
+    if (this.isInTransaction)
+      throw usageError('a transaction is open', 'end it with EXEC or DISCARD');
     const { database, nodes } = target;
     const { password, tls, user } = securityOfUrl(target, false);
     if (user !== undefined && password === undefined) {
@@ -89,7 +104,8 @@ export class Session {
       const isForLeader = isAboutPrograms(request) && this.nodes.length > 1;
       const leader = isForLeader ? await findLeader(this.client, this.nodes, this.timeoutMs) : null;
       if (leader !== null) return await this.client.commandTo(leader, request, options);
-      const reply = await this.client.command(request, { ...options, reads: this.reads });
+      const send = () => this.client.command(request, { ...options, reads: this.reads });
+      const reply = await this.subscribers.answer(request, send);
       return name.toLowerCase() === 'reads' && words.length === 1 ? this.withLevel(reply) : reply;
     } catch (error) {
       if (signal?.aborted && error === signal.reason) {
@@ -131,7 +147,7 @@ export class Session {
       return await this.reconnect(this.security, database, ['SELECT', `${database}`], options);
     } catch (error) {
       if (error instanceof ReplyError) this.isSelectRefused = true;
-      // The next lines of a pipe run even after a timeout, and must not change the previous database.
+      // Lines that were pasted run even after a timeout, and must not change the previous database.
       else this.replaceClient(this.connected(this.nodes, this.security, database));
       throw error;
     }
@@ -172,6 +188,7 @@ export class Session {
   private replaceClient(client: Client): void {
     this.client.close();
     this.client = client;
+    this.subscribers = new SubscriberCounts(client, this.timeoutMs);
   }
 
   close(): void {

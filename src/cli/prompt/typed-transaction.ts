@@ -21,6 +21,10 @@ export class TypedTransaction {
   private hasLostWatch = false;
   private isAborted = false;
 
+  get isOpen(): boolean {
+    return this.queue !== null;
+  }
+
   /**
    * Handles a command that belongs to a transaction.
    * @returns the reply; null if the command has nothing to do with a transaction
@@ -88,13 +92,19 @@ export class TypedTransaction {
     if (queue === null) throw new ReplyError('ERR EXEC without MULTI');
     this.end();
     if (isAborted) throw new ReplyError(transactionAborted.text);
+    if (queue.length + guards.length === 0) return { kind: 'array', items: [] };
     const items = await client.transaction(queue, { ...options, guards });
     return items === null ? { kind: 'null' } : { kind: 'array', items };
   }
 
-  /** Refuses a command, and makes the EXEC of a transaction that has begun fail. */
-  refuse(text: string): never {
+  /** Makes the EXEC of a transaction that has begun fail. */
+  abort(): void {
     this.isAborted = this.queue !== null || this.guards.length > 0;
+  }
+
+  /** Refuses a command, and aborts the transaction. */
+  refuse(text: string): never {
+    this.abort();
     throw new ReplyError(text);
   }
 

@@ -53,6 +53,9 @@ export type NodeError = Extract<RespValue, { readonly kind: 'error' }>;
  */
 export function whyUnavailable(findings: readonly Finding[], reply: NodeError | null): string {
   const answering = findings.filter(({ state }) => state === 'answers').length;
+  // A node that wasn't asked may have been able to serve, so only the time is known to be the cause.
+  const isCutShort = findings.some(({ state }) => state === 'untried');
+  if (isCutShort && reply === null) return `No reply before the timeout${inBrackets(findings)}`;
   if (answering === 0) return `No node reachable${inBrackets(findings)}`;
   if (reply === null) {
     // No node has said that it lacks a leader. The reply may be long, or the link slow.
@@ -107,6 +110,7 @@ function whyNoWayToLeader(findings: readonly Finding[], leader: string): string 
   if (found === undefined || found.state === 'answers') {
     return `No leader: the nodes disagree on who leads, as during an election`;
   }
+  if (found.state === 'untried') return `No reply before the timeout${inBrackets([found])}`;
   return `The leader can't be reached${inBrackets([found])}`;
 }
 

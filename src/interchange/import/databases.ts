@@ -3,9 +3,10 @@ import type { Found, Refusal, Warning } from './found.ts';
 
 /** Which databases of a source an import takes, and where it puts them. */
 export interface DatabaseChoice {
-  /** With `all`, each keeps its number. Null: the user has named none. */
-  readonly from: number | 'all' | null;
-  /** Where a single database goes; null if the user has named none, which means 0. */
+  /** The one database to take. Null if the user has named none: then all are taken, or with `into` the
+   *  only one that has keys. */
+  readonly from: number | null;
+  /** Where that database goes; null if databases keep their numbers. */
   readonly into: number | null;
 }
 
@@ -17,67 +18,53 @@ export function inDatabase(found: Found, database: number): Found {
     : { ...found, key: { ...found.key, database } };
 }
 
+/** Whether the keys of a database that is taken have a place in DKVS. */
+export const hasPlace = (database: number, { into }: DatabaseChoice): boolean =>
+  (into ?? database) < DATABASES;
+
 /**
  * Reports a database that has keys but isn't imported. That stops the import, unless the user has chosen
  * another one.
- * @param choice the option or address with which the user can import this database
+ * @param taken the one database that is imported; null if all are
  */
 export function otherDatabase(
   database: number,
-  imported: number | 'all',
+  taken: number | null,
   isChosen: boolean,
-  choice: string,
 ): Refusal | Warning {
   const refusal = (why: string) => ({ place: `database ${database}`, why, refusedKey: null });
-  if (imported === 'all')
+  if (taken === null || taken === database) {
     return refusal(
-      `DKVS has databases 0 to ${DATABASES - 1}; ${choice} imports this one into --database`,
+      `DKVS has databases 0 to ${DATABASES - 1}; --db ${database} --database NUMBER imports this one`,
     );
-  if (isChosen) return { warning: `database ${database} has keys, which ${choice} imports` };
+  }
+  if (isChosen) return { warning: `database ${database} has keys, which --db ${database} imports` };
   return refusal(
-    `this import takes database ${imported}; ${choice} imports this one, and --all-databases each`,
+    `it has keys, but this import takes one database; choose one with --db, as in --db ${taken}, or name no database to import all`,
   );
 }
 
-/** Warns if the keys of a database go into database 0 only because the user has named no target. */
-export function* renumbering(
-  database: number,
-  { from, into }: DatabaseChoice,
-): Generator<Warning, void> {
-  if (database === 0 || from === 'all' || into !== null) return;
-  const flag = from === null ? '--all-databases' : `--database ${database}`;
-  const advice =
-    database < DATABASES
-      ? `to keep the number, pass ${flag}`
-      : `DKVS has databases 0 to ${DATABASES - 1}, and --database chooses one`;
-  yield {
-    warning: `the keys of database ${database} go into database 0, so a program at /${database} won't find them; ${advice}`,
-  };
-}
-
-/** Takes the chosen databases of a file, by default the first with keys, and reports the others. */
+/** Takes the chosen databases of a file, and reports the others. */
 export async function* chosenOf(
   all: AsyncGenerator<Found, void>,
-  { from, into }: DatabaseChoice,
+  choice: DatabaseChoice,
 ): AsyncGenerator<Found, void> {
+  const { from, into } = choice;
   const seen = new Set<number>();
-  let wanted = from;
+  let taken = from;
   for await (const found of all) {
     const database = databaseIn(found);
     if (database === undefined) {
       yield found;
       continue;
     }
-    wanted ??= database;
-    if (database === wanted && !seen.has(database)) yield* renumbering(database, { from, into });
-    if (wanted === 'all' && database < DATABASES) yield found;
-    else if (database === wanted) yield inDatabase(found, into ?? 0);
-    else if (!seen.has(database))
-      yield otherDatabase(database, wanted, from !== null, `--db ${database}`);
+    if (into !== null) taken ??= database;
+    if (database === (taken ?? database) && hasPlace(database, choice))
+      yield inDatabase(found, into ?? database);
+    else if (!seen.has(database)) yield otherDatabase(database, taken, from !== null);
     seen.add(database);
   }
-  if (typeof from === 'number' && !seen.has(from))
-    yield { warning: `database ${from} has no keys` };
+  if (from !== null && !seen.has(from)) yield { warning: `database ${from} has no keys` };
 }
 
 /** The keys of an export go back into their databases, unless the user names a source and a target.
@@ -86,8 +73,7 @@ export async function* chosenOfExport(
   all: AsyncGenerator<Found, void>,
   { from, into }: DatabaseChoice,
 ): AsyncGenerator<Found, void> {
-  if (from !== null)
-    return yield* chosenOf(all, { from, into: into ?? (from === 'all' ? null : from) });
+  if (from !== null) return yield* chosenOf(all, { from, into });
   if (into === null) return yield* all;
   const others = new Set<number>();
   let hasOwn = false;

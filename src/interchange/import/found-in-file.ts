@@ -3,6 +3,7 @@ import { decompressed, peek } from '../../nodejs/files/compressed-input.ts';
 import { shellWord } from '../../nodejs/quoting.ts';
 import { decodeText, textLines } from '../../nodejs/settings/text-input.ts';
 import { ImportError } from '../error.ts';
+import { beginsExport, endsExport, isEmptyExport } from '../export-marks.ts';
 import {
   decodeLine,
   type ExportedKey,
@@ -11,19 +12,30 @@ import {
   ownerOfLine,
 } from '../json-lines.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES } from '../redis/rdb-file.ts';
+import type { WallClock } from './cluster-clock.ts';
 import { chosenOf, chosenOfExport, type DatabaseChoice } from './databases.ts';
+import { whyWrongUnit } from './expiry-unit.ts';
 import type { Found, Refusal } from './found.ts';
 import type { SizeLimits } from './size-limits.ts';
 
 /** The name that messages use for the input `-`. */
 export const STANDARD_INPUT = 'the input';
 
-const WHY_EMPTY = 'the program that wrote it has failed, or it is an export without keys';
 export const SAVE = 'run SAVE in Redis, and import its RDB file; or use --from';
 const FORMATS = `dkvs import reads an RDB file, or ${LINE_FORMAT}, in UTF-8. Either may be gzipped`;
 const BINARY_DATA =
   'save it as UTF-8; for binary keys and values, use key64 and value64 with base64';
+const WHY_EMPTY = 'check the program that wrote it';
+const EXPORT_AGAIN = 'export again, or pass --partial if you have removed lines on purpose';
 const BACKUP_START = 'DKVSSNAP';
+
+export interface FileRules {
+  readonly limits: SizeLimits;
+  readonly choice: DatabaseChoice;
+  readonly now: WallClock;
+  /** Whether the input may be a part of an export, even an empty one. */
+  readonly isPartial: boolean;
+}
 
 /**
  * Finds the keys in JSON lines or in an RDB file, each of which may be compressed with gzip.
@@ -33,44 +45,59 @@ const BACKUP_START = 'DKVSSNAP';
 export async function* foundInFile(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
-  limits: SizeLimits,
-  choice: DatabaseChoice,
+  rules: FileRules,
 ): AsyncGenerator<Found, void> {
+  const { choice, limits } = rules;
   const first = await peek(decompressed(chunks, name), Math.max(MAGIC_BYTES, BACKUP_START.length));
   if (isRdbFile(first.start)) return yield* chosenOf(foundInRdb(first.all, name, limits), choice);
-  // An empty input isn't an error, because the export of an empty cluster is empty.
-  if (first.start.length === 0) return yield { warning: `${name} is empty; ${WHY_EMPTY}` };
   if (byteString(first.start).startsWith(BACKUP_START)) {
     const word = name === STANDARD_INPUT ? '-' : shellWord(name);
     const hint = `use dkvs restore, or: dkvs export --from ${word} | dkvs import`;
     throw new ImportError(`${name} is a backup of DKVS`, hint, 'wrong-input');
   }
-  yield* chosenOfExport(foundInLines(first.all, name), choice);
+  yield* chosenOfExport(foundInLines(first.all, name, rules), choice);
 }
 
 async function* foundInLines(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
+  { isPartial, now }: FileRules,
 ): AsyncGenerator<Found, void> {
-  let hasKey = false;
-  let hasLine = false;
-  for await (const { number, bytes } of textLines(chunks, LINE_BYTES_MAX)) {
+  let content: 'nothing' | 'other lines' | 'export' = 'nothing';
+  /** How many exports have begun and not ended. Files may have been concatenated, or sorted. */
+  let unended = 0;
+  for await (const { number, bytes, hasEnd } of textLines(chunks, LINE_BYTES_MAX)) {
+    if (!hasEnd && unended > 0 && !endsExport(byteString(bytes.subarray(-8)))) break;
     const place = `line ${number}`;
     // A crash can leave a block of zeros in a file, which --skip can leave out.
-    if (hasKey && bytes.includes(0)) {
+    if (content === 'export' && bytes.includes(0)) {
       yield { place, why: 'it has NUL bytes', refusedKey: null, isUnreadable: true };
       continue;
     }
-    const text = decodeText(bytes, `${place} of ${name}`, hasKey ? BINARY_DATA : FORMATS);
+    const text = decodeText(
+      bytes,
+      `${place} of ${name}`,
+      content === 'export' ? BINARY_DATA : FORMATS,
+    );
+    if (isEmptyExport(text)) content = 'export';
     if (text.trim() === '') continue;
-    hasLine = true;
-    const key = decodeLine(text);
-    const refusal = typeof key === 'string' ? refusalOfLine(place, key, text) : null;
-    hasKey ||= refusal?.isUnreadable !== true;
-    if (typeof key !== 'string') yield { place, key: withoutDuplicates(key), bytes: text.length };
-    else yield hasKey ? refusal! : { ...refusal!, hint: FORMATS };
+    if (beginsExport(text) && !isPartial) unended++;
+    if (endsExport(text)) unended--;
+    const decoded = decodeLine(text);
+    const key = typeof decoded === 'string' ? decoded : (whyWrongUnit(decoded, now) ?? decoded);
+    if (typeof key !== 'string') {
+      content = 'export';
+      yield { place, key: withoutDuplicates(key), bytes: text.length };
+      continue;
+    }
+    const refusal = refusalOfLine(place, key, text);
+    // An invalid line before any key suggests a different format, for which --skip is no remedy.
+    if (content !== 'export') content = refusal.isUnreadable ? 'other lines' : 'export';
+    yield content === 'export' ? refusal : { ...refusal, hint: FORMATS };
   }
-  if (hasLine && !hasKey)
+  if (unended > 0) throw new ImportError(`${name} is an export that was cut off`, EXPORT_AGAIN);
+  if (content === 'nothing' && !isPartial) throw new ImportError(`${name} is empty`, WHY_EMPTY);
+  if (content === 'other lines')
     throw new ImportError(`no line of ${name} has a key`, FORMATS, 'wrong-input');
 }
 

@@ -4,7 +4,7 @@ import { formatAddress } from '../../client/address.ts';
 import { tlsDetail, tlsErrorCodeOf } from '../../nodejs/tls/error-code.ts';
 import { ImportError } from '../error.ts';
 import type { WallClock } from '../import/cluster-clock.ts';
-import { type DatabaseChoice, inDatabase, renumbering } from '../import/databases.ts';
+import { type DatabaseChoice, inDatabase } from '../import/databases.ts';
 import type { Found, Source } from '../import/found.ts';
 import type { SizeLimits } from '../import/size-limits.ts';
 import { MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
@@ -23,7 +23,7 @@ export function foundOnServer(
   address: ServerAddress,
   limits: SizeLimits,
   now: WallClock,
-  { from, into }: DatabaseChoice,
+  choice: DatabaseChoice,
 ): Source {
   let socket: Socket | null = null;
   /** The survey of the server at the address that the user gave. */
@@ -38,13 +38,12 @@ export function foundOnServer(
     // A replica in a Redis Cluster has only one master's keys, and may lag, so all masters are read
     // instead.
     if (isFirst && cluster?.isMaster === false) return;
-    for (const database of yield* leftBehind(talk, found, from)) {
+    for (const database of yield* leftBehind(talk, found, choice, address.database === 0)) {
       // A server with only one database may refuse SELECT.
       const selected = yield* talk.ask('SELECT', String(database));
       if (database !== 0) accepted(selected);
-      yield* renumbering(database, { from, into });
       for (const each of new ServerKeys(talk, found.isValkey, limits, now).found())
-        yield each === MORE ? each : inDatabase(each, from === 'all' ? database : (into ?? 0));
+        yield each === MORE ? each : inDatabase(each, choice.into ?? database);
     }
     if (cluster !== null) yield* checkSlots(talk, cluster.slots);
   }

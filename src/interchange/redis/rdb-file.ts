@@ -2,7 +2,7 @@ import { byteString, readU32 } from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import { ImportError } from '../error.ts';
 import { inDatabase } from '../import/databases.ts';
-import type { Found, Refusal, Warning } from '../import/found.ts';
+import { type Found, placeOfKey, type Refusal, type Warning } from '../import/found.ts';
 import { longKey, type SizeLimits } from '../import/size-limits.ts';
 import { ByteInput, MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { fileAge } from './file-age.ts';
@@ -136,9 +136,14 @@ class RdbFile {
       const place = `the key before byte ${this.input.position}`;
       yield { place, why: longKey(reader.tooLongBytes, limits), refusedKey: null, database };
     }
-    for (const found of foundValue(reader, code, isValkey, { key, expiresAtMs }, limits))
-      if (found === MORE) yield found;
-      else if (isRead) yield inDatabase(found, database);
+    try {
+      for (const found of foundValue(reader, code, isValkey, { key, expiresAtMs }, limits))
+        if (found === MORE) yield found;
+        else if (isRead) yield inDatabase(found, database);
+    } catch (error) {
+      if (error instanceof MalformedInput) error.message += ` (${placeOfKey(key)})`;
+      throw error;
+    }
   }
 
   /** Reads a record that isn't a key. @returns a refusal or warning about it, if there is one */

@@ -12,6 +12,6 @@ export interface ServerAddress {
   readonly password: Uint8Array | string;
   /** The password is from `redis://word@host`, and may be the name of a user on a server without logins. */
   readonly isLoginOptional?: boolean;
-  /** The database number in the address; null if it has none, which means database 0. */
+  /** The database number in the address; null if it has none. */
   readonly database: number | null;
 }

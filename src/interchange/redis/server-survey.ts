@@ -1,7 +1,6 @@
-import { DATABASES } from '../../base/limits.ts';
 import type { Address } from '../../client/address.ts';
 import { ImportError } from '../error.ts';
-import { type DatabaseChoice, otherDatabase } from '../import/databases.ts';
+import { type DatabaseChoice, hasPlace, otherDatabase } from '../import/databases.ts';
 import type { Found } from '../import/found.ts';
 import type { MORE, Reading } from './byte-input.ts';
 import { accepted, type Conversation, fieldIn, isDenied, textIn } from './conversation.ts';
@@ -97,13 +96,14 @@ export function* checkSlots(talk: Conversation, slots: string): Reading<void> {
 
 /**
  * Reports what an import leaves behind. It may switch the connection to another database.
- * @param chosen the database that the user has named; null if there is none
+ * @param hasZeroInUrl whether the URL ends with /0. Many do by habit, so it excuses no other database
  * @returns the databases to import
  */
 export function* leftBehind(
   talk: Conversation,
   { information, cluster }: Survey,
-  chosen: DatabaseChoice['from'],
+  choice: DatabaseChoice,
+  hasZeroInUrl: boolean,
 ): Generator<Found | typeof MORE, readonly number[], void> {
   if (cluster === null && /^master_link_status:down/m.test(information)) {
     const why =
@@ -111,16 +111,16 @@ export function* leftBehind(
     yield { place: 'later changes', why, refusedKey: null };
   }
   const databases = yield* databasesWithKeys(talk, information);
-  if (databases === null && cluster === null) {
-    const why = "can't tell whether other databases have keys, without INFO or SELECT and DBSIZE";
-    yield chosen === 'all' ? { place: '--all-databases', why, refusedKey: null } : { warning: why };
+  const { from, into } = choice;
+  if (databases === null && cluster === null && from === null) {
+    const why =
+      "can't tell which have keys, without INFO or SELECT and DBSIZE; choose one, as in --db 0";
+    yield { place: 'other databases', why, refusedKey: null };
   }
-  const imported = chosen ?? 0;
-  const taken = imported === 'all' ? (databases ?? [0]).filter((n) => n < DATABASES) : [imported];
-  for (const database of databases ?? []) {
-    if (taken.includes(database)) continue;
-    yield otherDatabase(database, imported, chosen !== null, `/${database} at the end of --from`);
-  }
+  const only = from ?? (hasZeroInUrl ? 0 : into === null ? null : (databases?.[0] ?? 0));
+  const taken = (only === null ? (databases ?? [0]) : [only]).filter((n) => hasPlace(n, choice));
+  for (const database of databases ?? (only === null ? [] : [only]))
+    if (!taken.includes(database)) yield otherDatabase(database, only, from !== null);
   const libraries = yield* talk.ask('FUNCTION', 'LIST');
   if (isDenied(libraries) && !/^number_of_libraries:0/m.test(information)) {
     yield { warning: "can't tell whether the server has functions, without FUNCTION LIST" };

@@ -59,15 +59,16 @@ function* readStream(reader: RdbReader, version: number): ReadingEach<Element> {
       yield entry;
     }
   }
-  const length = yield* reader.length();
-  if (reader.tooLongBytes === 0) checkCount('a stream', 'entries', found, length);
+  // Old versions of Redis can miscount the length of a stream, so only its entries count.
+  yield* reader.skipLengths(1);
   const lastId = yield* readId(reader);
   let deletedId = idOf(0, 0);
   let added: number | bigint = found;
   if (version >= WITH_COUNTS) {
     yield* readId(reader);
     deletedId = yield* readId(reader);
-    added = yield* readCounter(reader);
+    const stated = yield* readCounter(reader);
+    if (stated > found) added = stated;
   }
   // An empty stream is created by adding an entry that MAXLEN 0 removes at once.
   if (found === 0) yield command('XADD', 'MAXLEN', '0', '0-1', 'no', 'entry');

@@ -26,6 +26,8 @@ export interface TextLine {
   /** The line number, starting at 1. */
   readonly number: number;
   readonly bytes: Uint8Array;
+  /** False for a last line without a line end. */
+  readonly hasEnd: boolean;
 }
 
 /**
@@ -45,7 +47,7 @@ export async function* textLines(
     const chunk = new Uint8Array(given);
     let from = 0;
     for (let end = chunk.indexOf(LF); end >= 0; end = chunk.indexOf(LF, from)) {
-      yield { number, bytes: lineOf([...parts, chunk.subarray(from, end)]) };
+      yield { number, bytes: lineOf([...parts, chunk.subarray(from, end)]), hasEnd: true };
       parts = [];
       length = 0;
       number++;
@@ -58,7 +60,7 @@ export async function* textLines(
       throw new CliError(ExitCode.Usage, `line ${number} is longer than ${bytesMax / 2 ** 20} MiB`);
     }
   }
-  if (length > 0) yield { number, bytes: lineOf(parts) };
+  if (length > 0) yield { number, bytes: lineOf(parts), hasEnd: false };
 }
 
 /** Joins the parts of a line, and removes a byte-order mark. Any line can start with one if files were

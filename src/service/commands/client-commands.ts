@@ -51,6 +51,7 @@ export const capa: ConnectionHandler<'fences', ListedClient> = (connection, serv
     if (isWord(word, 'nowait')) connection.capabilities.nowait = true;
     if (isWord(word, 'fence')) services.fences.add(connection);
     if (isWord(word, 'local')) connection.capabilities.local = true;
+    if (isWord(word, 'receivers')) connection.capabilities.receivers = true;
   }
   return OK;
 };

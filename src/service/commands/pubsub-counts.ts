@@ -80,7 +80,10 @@ const counting =
       array(
         names.flatMap((name, i) => {
           loopStep();
-          let count = services.subscriptions.audiences.sizeOf(kind, name);
+          const { audiences } = services.subscriptions;
+          let count = connection.capabilities.receivers
+            ? audiences.receiversOf({ isSharded: kind === 'shard', channel: name, text: '' })
+            : audiences.sizeOf(kind, name);
           for (const other of others) count += numberIn(itemsOf(other)[2 * i + 1]);
           return [bulk(name), integer(count)];
         }),

@@ -115,6 +115,7 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   connection.capabilities.forward = false;
   connection.capabilities.ordered = false;
   connection.capabilities.local = false;
+  connection.capabilities.receivers = false;
   connection.capabilities.memberAddresses = false;
   connection.rejectedModes.clear();
   connection.transaction.end();

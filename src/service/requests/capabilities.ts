@@ -20,6 +20,8 @@ export interface Capabilities {
   /** The client asks all nodes and adds up their PUBSUB replies itself, so this node counts only its own
    *  subscribers (commands/pubsub-counts.ts). */
   local: boolean;
+  /** PUBSUB NUMSUB also counts the subscribers of matching patterns, as PUBLISH does. */
+  receivers: boolean;
   /** The client is DKVS's library, which is told both addresses of a member. It shows that by asking for
    *  `details`; Valkey's clients send `redirect` too. */
   memberAddresses: boolean;
@@ -32,6 +34,7 @@ export const noCapabilities = (): Capabilities => ({
   ordered: false,
   nowait: false,
   local: false,
+  receivers: false,
   memberAddresses: false,
 });
 

@@ -9,6 +9,7 @@ import { ArchiveSource } from '../../../src/backup/sources/archive-source.ts';
 import { packageRoot } from '../../../src/nodejs/package-root.ts';
 import { slow } from '../../amount.ts';
 import { outputOfDkvs } from '../../cli/run-dkvs.ts';
+import { unmarked } from '../../interchange/export-lines.ts';
 import { folderOf, hashAt } from './followed-world.ts';
 
 /** An archive in version 1 of the format. Every later build must read it, so it never changes. */
@@ -28,7 +29,10 @@ describe('the format of an archive', () => {
       /^ok: .*\n {2}restores entries \d+ to \d+, from 20/,
     );
     const lines = ['{"key":"before","value":"1"}', '{"key":"count","value":"3"}'];
-    assert.equal(await outputOfDkvs(['export', '--from', FIXTURE]), `${lines.join('\n')}\n`);
+    assert.equal(
+      unmarked(await outputOfDkvs(['export', '--from', FIXTURE])),
+      `${lines.join('\n')}\n`,
+    );
   });
 
   it('is not ok without a readable file', async () => {

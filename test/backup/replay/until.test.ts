@@ -136,6 +136,8 @@ describe('dkvs restore of an archive', { skip: slow }, () => {
       'restore',
       archive,
       members,
+      '--token=t',
+      '--above=0',
       '--name',
       name,
       '--data',

@@ -76,6 +76,14 @@ describe('a word that looks like a flag', () => {
     ['set k v --unheard-of', 'error: unknown flag --unheard-of'],
     ['del a -h', 'error: -h can mean help or data here'],
     ['set k --timeout 1s', 'timeout=1s | k'],
+    ['rpush k a --json b', 'error: --json can mean a flag or data here'],
+    ['sadd k --raw a', 'error: --raw can mean a flag or data here'],
+    ['del a --timeout 1s b', 'error: --timeout can mean a flag or data here'],
+    ['hset k a --json b --raw', 'error: --json can mean a flag or data here'],
+    ['set k --json NX', 'error: --json can mean a flag or data here'],
+    ['rpush --json k a b --timeout 1s', 'json timeout=1s | k a b'],
+    ['rpush k --json -- a --json b', 'json | k a --json b'],
+    ['config get --json maxmemory', 'json | get maxmemory'],
   ];
   for (const [line, expected] of cases) {
     it(`dkvs ${line}`, async () => assert.equal(await read(line), expected));

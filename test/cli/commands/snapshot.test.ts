@@ -135,8 +135,18 @@ describe('dkvs snapshot', () => {
 });
 
 describe('dkvs restore', () => {
+  /** A token that isn't a time, so that the revisions only depend on the backup. */
+  const TOKEN = ['--token=t', '--above=0'];
   const member = (name: string, directory: string, ...more: string[]) =>
-    runDkvs(['restore', backup, `--name=${name}`, `--data=${directory}`, '--json', ...more]);
+    runDkvs([
+      'restore',
+      backup,
+      `--name=${name}`,
+      `--data=${directory}`,
+      ...TOKEN,
+      '--json',
+      ...more,
+    ]);
 
   it('creates members of the same cluster with their own identities', async () => {
     const shuffled = CLUSTER.split(',').reverse().join(',');
@@ -177,8 +187,8 @@ describe('dkvs restore', () => {
   }, async () => {
     const idOf = async (file: string, cluster: string, ...more: string[]) => {
       const flags = [`--name=n1`, `--data=${newPath()}`, `--cluster=${cluster}`, '--json'];
-      const { out, err } = await runDkvs(['restore', file, ...flags, ...more]);
-      assert.match(err, /^(warning: .*--above.*\n)?$/);
+      const { out, err } = await runDkvs(['restore', file, ...flags, ...TOKEN, ...more]);
+      assert.equal(err, '');
       return JSON.parse(out).clusterId as string;
     };
     const first = await idOf(backup, CLUSTER);
@@ -203,6 +213,9 @@ describe('dkvs restore', () => {
         'restore',
         backup,
         `--data=${newPath()}`,
+        '--name=n1',
+        `--cluster=${CLUSTER}`,
+        '--token=t',
         '--json',
         ...flags,
       ]);
@@ -218,9 +231,10 @@ describe('dkvs restore', () => {
     assert.equal((await runDkvs(['restore', backup, `--data=${data}`])).code, 0);
     const made = await runDkvs(['backup', file, `--data=${data}`, '--json']);
     assert.equal(made.code, 0, made.err);
-    assert.equal(JSON.parse(made.out).revision, 40 + RAISE);
+    const { revision } = JSON.parse(made.out);
+    assert.ok(revision > 40 + RAISE);
     const again = await runDkvs(['restore', file, `--data=${newPath()}`, '--json']);
-    assert.equal(JSON.parse(again.out).continuesFrom, 40 + 2 * RAISE);
+    assert.ok(JSON.parse(again.out).continuesFrom > revision);
     const exported = await runDkvs(['export', `--data=${data}`]);
     assert.equal(exported.out, (await runDkvs(['export', `--from=${backup}`])).out);
   });
@@ -259,7 +273,7 @@ describe('dkvs restore', () => {
     mkdirSync(join(data, 'n2'), { recursive: true });
     writeFileSync(join(data, 'n2', 'precious'), 'x');
     for (const flags of [
-      ['--data', join(data, 'n2'), '--name=n2', `--cluster=${CLUSTER}`],
+      ['--data', join(data, 'n2'), '--name=n2', `--cluster=${CLUSTER}`, ...TOKEN],
       ['--data', data],
     ]) {
       const { code, err } = await runDkvs(['restore', backup, ...flags]);
@@ -276,6 +290,7 @@ describe('dkvs restore', () => {
       empty,
       '--name=n2',
       `--cluster=${CLUSTER}`,
+      ...TOKEN,
     ]);
     assert.equal(made.code, 0, made.err);
     assert.equal(statSync(join(empty, 'state.0')).size, 4096);
@@ -286,6 +301,7 @@ describe('dkvs restore', () => {
       empty,
       '--name=n2',
       `--cluster=${CLUSTER}`,
+      ...TOKEN,
     ]);
     assert.equal(again.code, 2);
   });
@@ -296,7 +312,7 @@ describe('dkvs restore', () => {
       mkdirSync(join(volume, name), { recursive: true });
       writeFileSync(join(volume, name, 'x'), 'x');
     }
-    const flags = ['--data', volume, '--name=n2', `--cluster=${CLUSTER}`];
+    const flags = ['--data', volume, '--name=n2', `--cluster=${CLUSTER}`, ...TOKEN];
     const { code, err } = await runDkvs(['restore', backup, ...flags]);
     assert.equal(code, 0, err);
     assert.equal(readdirSync(join(volume, 'lost+found')).length, 1);

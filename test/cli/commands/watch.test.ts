@@ -85,15 +85,21 @@ describe('dkvs watch', () => {
     assert.equal(await done, 0);
   });
 
-  it('says that it waits for a revision in the future', async () => {
+  it('fails for a revision in the future, instead of skipping the changes before it', async () => {
     const { io, done } = watch('k', '--from', '9');
+    assert.equal(await done, 1);
+    assert.match(io.stderr.text, /Revision 9 is in this cluster's future.*\n.*--from 5/);
+  });
+
+  it('fails if it is interrupted before it has printed --count changes', async () => {
+    const { io, done } = watch('k', '--from', '4', '--count', '2');
     await until(
-      () => io.stderr.text !== '',
-      () => 'a message',
+      () => io.stdout.text !== '',
+      () => 'the first change',
     );
     io.signal('SIGTERM');
-    assert.equal(await done, 0);
-    assert.equal(io.stderr.text, 'dkvs: the next revision is 5: waiting for revision 9\n');
+    assert.equal(await done, 1);
+    assert.match(io.stderr.text, /interrupted after 1 of 2 changes/);
   });
 
   it('needs one prefix', async () => {

@@ -272,7 +272,7 @@ describe('commands from a pipe', () => {
   it('all run, and the exit code is that of the first failure', async () => {
     const { code, out, err } = await pipe('SET a 1\nGTE a\nSET b "1\nGET a\n.mode\nquit\nGET a\n');
     assert.equal(code, 2);
-    assert.equal(out, 'OK\n1\n');
+    assert.equal(out, 'OK\n\n\n1\n');
     assert.equal(
       err,
       "dkvs: line 2: ERR unknown command 'GTE'\n  did you mean `get`?\n" +
@@ -282,7 +282,7 @@ describe('commands from a pipe', () => {
 
   it('can print JSON or CSV, and errors as JSON', async () => {
     const json = await pipe("SET a '\"'\nGET a\nGET none\nINCRBY n 7\nNO\n", '--json');
-    assert.equal(json.out, '"OK"\n"\\""\nnull\n7\n');
+    assert.equal(json.out, '"OK"\n"\\""\nnull\n7\n{"error":"ERR unknown command \'NO\'"}\n');
     assert.equal(JSON.parse(json.err).error.where, 'line 5');
     const csv = await pipe('GET a\nGET none\nINCRBY n 1\n', '--csv');
     assert.equal(csv.out, '""""\n\n8\n');

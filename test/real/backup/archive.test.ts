@@ -112,9 +112,13 @@ test('a mirror and an idle feed notice a second restore that reuses their revisi
   const flags = db.map<string>('flag:');
   await flags.set('a', 'old');
   await operator.run(`dkvs backup old.backup --connect ${address}`);
+  // Two spellings of one time give the same revisions, and different cluster ids.
+  const time = new Date().toISOString();
   const restore = async (token: string) => {
     await node.end('SIGTERM');
-    await operator.run(`dkvs restore old.backup ${member} --data ${token} --token ${token}`);
+    await operator.run(
+      `dkvs restore old.backup ${member} --data ${token} --token ${token === 'first' ? time : time.replace('Z', '0Z')}`,
+    );
     // The write comes first, at an address that the mirror doesn't know.
     const [serve, hidden] = [`dkvs serve ${member} --data ${token}`, operator.address(1)];
     node = await operator.serve(`${serve} --listen ${hidden}`);

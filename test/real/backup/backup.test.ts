@@ -12,6 +12,7 @@ import { Interruption } from '../../../src/cli/output/interruption.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { outputOfDkvs } from '../../cli/run-dkvs.ts';
+import { unmarked } from '../../interchange/export-lines.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster, withCluster } from '../cluster.ts';
 import { PATIENT } from '../program.ts';
@@ -81,7 +82,14 @@ async function restoreInto(cluster: Cluster, file: string): Promise<void> {
   });
   for (const name of cluster.names) {
     const flags = [`--name=${name}`, `--data=${cluster.dataDirectory(name)}`];
-    await offline('restore', file, ...flags, `--cluster=${members.join(',')}`);
+    await offline(
+      'restore',
+      file,
+      ...flags,
+      `--cluster=${members.join(',')}`,
+      '--token=t',
+      '--above=0',
+    );
   }
   await Promise.all(cluster.names.map((name) => cluster.start(name)));
 }
@@ -211,9 +219,11 @@ describe('a backup of a running cluster', () => {
         await cluster.killAll();
         const linesOf = async (...directories: readonly string[]) => {
           const flags = directories.map((directory) => `--data=${directory}`);
-          return (await offline('export', ...flags)).split('\n').sort();
+          return unmarked(await offline('export', ...flags))
+            .split('\n')
+            .sort();
         };
-        const lines = readFileSync(file, 'utf8').split('\n').sort();
+        const lines = unmarked(readFileSync(file, 'utf8')).split('\n').sort();
         for (const without of cluster.names) {
           const two = cluster.others(without).map((name) => cluster.dataDirectory(name));
           assert.deepEqual(await linesOf(...two), lines);

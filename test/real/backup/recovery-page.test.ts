@@ -92,26 +92,20 @@ class Load {
 /**
  * Steps 2 to 7.
  * @param sources what is left, as words of the operator's shell
- * @returns the number to write down
  */
-async function recover(sources: string, token: string, above: string): Promise<string> {
+async function recover(sources: string): Promise<void> {
   await site.runOnEach(steps.setAside, OPERATOR, ...NODES);
   await run(`rm -rf left rescued.backup; mkdir left; cp -a ${sources} left/`);
   await site.run(steps.save);
   setUpMachines();
   await run('for node in n1 n2 n3; do cp rescued.backup ../$node/; done');
-  const restore = changed(
-    steps.restore,
-    /--token \S+ --above 0/,
-    `--token ${token} --above ${above}`,
-  );
+  const restore = changed(steps.restore, /--token \S+/, `--token ${new Date().toISOString()}`);
   const outputs = await Promise.all(NODES.map((name) => site.run(restore, name)));
   assert.equal(new Set(outputs.map((output) => /new cluster (\w+)/.exec(output)![1])).size, 1);
   await startNodes();
   assert.match(await site.run(steps.check), /user app on/);
   await startArchiver();
   await site.run(steps.verify);
-  return /above (\d+)/.exec(outputs[0]!)![1]!;
 }
 
 it('the page "Recover a cluster" leads through two disasters', {
@@ -163,7 +157,7 @@ it('the page "Recover a cluster" leads through two disasters', {
   await site.lose('n2', 'n3');
   await archiver!.end('SIGTERM');
   const firstEndMs = Date.now();
-  const above = await recover('../n1/data-old/*/data data-old/*/archive offsite/*', 'first', '0');
+  await recover('../n1/data-old/*/data data-old/*/archive offsite/*');
   await assertKept(first);
 
   // The whole site is lost, after changes that the copy lacks.
@@ -182,7 +176,7 @@ it('the page "Recover a cluster" leads through two disasters', {
   for (const name of ['data-archive', 'data-old'])
     rmSync(site.file(OPERATOR, name), { recursive: true });
   const secondCopy = readdirSync(site.file(OPERATOR, 'offsite')).find((id) => id !== firstCopy);
-  await recover(`offsite/${secondCopy}`, 'second', above);
+  await recover(`offsite/${secondCopy}`);
   await assertKept([...first, ...second, ...(await load.archived(Date.now()))]);
   await mirrors('kept');
   await assert.rejects(feed[Symbol.asyncIterator]().next(), TooOldError);

@@ -183,8 +183,11 @@ export class Deployment {
       NODES.filter((one) => one !== survivor.name).map((one) => this.configure(one)),
     );
     for (const node of this.nodes) ops.copy(['rescued.backup'], node, '.');
+    const token = `--token ${new Date().toISOString()}`;
+    const withToken = (script: string) => script.replace(/--token \S+/, token);
     for (const index of [0, 1])
-      for (const node of this.nodes) await recovery.follow(node, '5. Restore every member', index);
+      for (const node of this.nodes)
+        await recovery.follow(node, '5. Restore every member', index, withToken);
     await recovery.follow(ops, '6. Check the users');
     await recovery.follow(ops, '7. Archive again');
     await this.untilArchived();

@@ -135,18 +135,18 @@ describe('dkvs import from a real Redis', { skip }, () => {
     await redis.ask([LIBRARY]);
     for (const login of ['', 'app:pw@']) {
       const kv = newKv();
-      const stopped = await importInto(kv, '', '--from', url(login));
+      const stopped = await importInto(kv, '', '--from', `${url(login)}/0`);
       assert.deepEqual([stopped.code, kv.plain('DBSIZE')], [1, 0]);
-      const { err } = await importInto(kv, '', '--from', url(login), '--skip');
+      const { err } = await importInto(kv, '', '--from', `${url(login)}/0`, '--skip');
       assert.match(err, /^left out: database 15: .*\nleft out: function library "lib": /);
       assert.deepEqual(kv.plain('KEYS *'), ['a']);
     }
     const kv = newKv();
-    await importInto(kv, '', '--from', `${url('app:pw@')}?db=15`, '--skip');
+    await importInto(kv, '', '--from', `${url('app:pw@')}?db=15`, '--database=0', '--skip');
     assert.deepEqual(kv.plain('KEYS *'), ['b']);
     await ask('ACL SETUSER app -select -function');
     const { err } = await dryRun('', '--from', url('app:pw@'));
-    assert.match(err, /^warning: can't tell whether other databases.*\nwarning: .* has functions/);
+    assert.match(err, /^left out: other databases: can't tell .*--db 0\nwarning: .* has functions/);
   });
 
   it('copies all masters of a cluster, from a replica and without INFO', async (t) => {
@@ -183,13 +183,6 @@ describe('dkvs import from a real Redis', { skip }, () => {
     const { code, err } = await importInto(newKv(), '', '--from', url());
     assert.equal(code, 1);
     assert.match(err, /a replica that is not connected to its master/);
-  });
-
-  it('says that the database of a URL goes into database 0', async (t) => {
-    const { port } = await start(t, () => ({ databases: '16' }));
-    const { code, err } = await dryRun('', '--from', `redis://127.0.0.1:${port}/2`);
-    assert.equal(code, 0);
-    assert.match(err, /^warning: the keys of database 2 go into database 0.*--database 2$/m);
   });
 
   it('names the base file of an append-only directory', async (t) => {

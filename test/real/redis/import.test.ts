@@ -56,8 +56,11 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
   it('copies all keys with their times', async () => {
     const [expected, kv] = [newKv(), newKv()];
     for (const words of [...dataCommands, ...streamCommands]) expected.runWords(words);
-    const { code, err } = await copy(kv, ['', '/0']);
-    const other = 'warning: database 3 has keys, which /3 at the end of --from imports\n';
+    const refused = await copy(kv, ['', '/0']);
+    assert.deepEqual([refused.code, kv.plain('DBSIZE')], [1, 0]);
+    assert.match(refused.err, /database 3: it has keys, .*--db 0, or name no database/);
+    const { code, err } = await copy(kv, ['', '/0'], '--db=0');
+    const other = 'warning: database 3 has keys, which --db 3 imports\n';
     assert.deepEqual([code, err], [0, `${other}19 keys set\n`]);
     // The clock of this cluster is near 1970, and keys keep the time that they have left.
     const [content, wanted] = [contentOf(kv), contentOf(expected)].map((found) =>

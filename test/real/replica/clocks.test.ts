@@ -138,7 +138,8 @@ describe('nodes with wrong clocks', () => {
         await printedBy('backup', backup, ...connectTo(cluster), '--timeout=120s');
         await cluster.killAll();
         const members = names.map((name) => `${name}=${cluster.address(name)}`).join();
-        const flags = [`--cluster=${members}`, `--reset-clock=${new Date().toISOString()}`];
+        const now = new Date().toISOString();
+        const flags = [`--cluster=${members}`, `--token=${now}`, `--reset-clock=${now}`];
         for (const name of names) {
           const data = cluster.dataDirectory(name);
           rmSync(data, { recursive: true });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { runDkvs } from '../../cli/run-dkvs.ts';
+import { unmarked } from '../../interchange/export-lines.ts';
 import { fileOf, runImport, text } from '../../interchange/importing.ts';
 import { missingTool } from '../../tools.ts';
 import { withCluster } from '../cluster.ts';
@@ -22,7 +23,7 @@ const withCopy = (use: (copy: Copy, connect: string[]) => Promise<void>) =>
       await cluster.client.command(['FLUSHALL']);
       const { code, err } = await runImport(input, ...connect, ...flags);
       const { out } = await runDkvs(['export', ...connect]);
-      return [code, out.split('\n').slice(0, -1).sort(), err];
+      return [code, unmarked(out).split('\n').slice(0, -1).sort(), err];
     };
     await use(copy, connect);
   });
@@ -93,7 +94,9 @@ it('import copies the databases of a Redis', { skip: missingTool('redis-server')
   ]);
   const from = `--from=redis://127.0.0.1:${ports.first}`;
   await withCopy(async (copy) => {
-    assert.deepEqual((await copy('', from, '--all-databases'))[1], [value(3, '3'), value(0, '0')]);
+    for (const flags of [[from], [`${from}/0`, '--all-databases']])
+      assert.deepEqual((await copy('', ...flags))[1], [value(3, '3'), value(0, '0')]);
+    assert.deepEqual((await copy('', `${from}/3`))[1], [value(3, '3')]);
     assert.deepEqual((await copy('', `${from}/3`, '--database=1'))[1], [value(1, '3')]);
   });
 });

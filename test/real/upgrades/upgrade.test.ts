@@ -7,6 +7,7 @@ import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { Writers } from '../../../src/cli/demo/writers.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { outputOfDkvs } from '../../cli/run-dkvs.ts';
+import { unmarked } from '../../interchange/export-lines.ts';
 import { LAST_RELEASE } from '../../releases.ts';
 import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
@@ -115,7 +116,7 @@ async function runWith(build: Command, ...args: string[]): Promise<string> {
   return (await spawnDkvs(args, { program: build, expectedCode: 0 })).out;
 }
 
-const sortedLines = (text: string) => text.split('\n').sort();
+const sortedLines = (text: string) => unmarked(text).split('\n').sort();
 
 /** What `status --json` says of each member that doesn't change from one moment to the next. */
 async function statusBy(build: Command, connect: string) {
