@@ -1,5 +1,6 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import { isTimeOperation } from './commands/cluster/clock.ts';
+import { subscriberCounts } from './commands/cluster/publish.ts';
 import { stateCheck, tick } from './commands/cluster/tick.ts';
 import { findOperation } from './commands/command.ts';
 import { type AnyOperation, definitionWithCode } from './commands/definitions.ts';
@@ -12,9 +13,13 @@ export function operationOf({ type, record }: Entry): AnyOperation | undefined {
   return typeof at === 'number' ? definitionWithCode(record[at]!) : undefined;
 }
 
+/** Whether no permissions apply to the operation with this code, because no user sends it. */
+export const hasNoUser = (opcode: number): boolean =>
+  isTimeOperation(opcode) || opcode === subscriberCounts.opcode;
+
 /** Whether a leader appends this operation by itself, rather than for a client. */
 export const isLeadersOwn = ({ opcode }: AnyOperation): boolean =>
-  opcode === tick.opcode || opcode === stateCheck.opcode || isTimeOperation(opcode);
+  opcode === tick.opcode || opcode === stateCheck.opcode || hasNoUser(opcode);
 
 /** The name of an operation as messages print it, such as `EVAL` or `XGROUP CREATE`. */
 export const printedName = (operation: AnyOperation | undefined): string =>

@@ -34,7 +34,7 @@ export interface ClusterState
     | 'outOfMemory'
   > {
   readonly databases: { readonly all: readonly Pick<Keyspace, 'database'>[] };
-  readonly parts: Readonly<Pick<StateParts, 'users' | 'scripts' | Setting>>;
+  readonly parts: Readonly<Pick<StateParts, 'users' | 'scripts' | 'subscribers' | Setting>>;
   update(values: Partial<Pick<StateParts, Setting>>): void;
 }
 

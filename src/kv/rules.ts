@@ -34,6 +34,8 @@ const rules = {
   orderedSessions: true,
   /** A command of an ordered session waits for room, instead of losing its reply. */
   orderedReplyRoom: true,
+  /** An ordered session stores replies of any length. */
+  longOrderedReplies: true,
   /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
    *  one when it deletes a field. */
   completeKeyEvents: true,
@@ -64,6 +66,8 @@ const rules = {
   roundsScaledDistances: true,
   /** What CONFIG SET says about Redis's settings for logins. A script can see it through TRANSACTION. */
   loginAdvice: LOGIN_ADVICE as ReadonlyMap<string, string>,
+  /** SPOP returns all members that it was asked for, or fails, instead of ending a long reply early. */
+  wholeSetPops: true,
   /** How the error about too many elements ends. */
   elementsAdvice: ' for a command on the elements of one key: send them in several commands',
 

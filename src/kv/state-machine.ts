@@ -16,7 +16,6 @@ import { belowCeiling, mayOutgrow } from './ceiling.ts';
 import type { ChangeRecorder } from './changes/change-recorder.ts';
 import { KeyWriter } from './changes/key-writer.ts';
 import { CommandContext } from './command-context.ts';
-import { isTimeOperation } from './commands/cluster/clock.ts';
 import {
   type CommandSession,
   findOperation,
@@ -30,6 +29,7 @@ import { type AnyOperation, definitionWithCode } from './commands/definitions.ts
 import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
 import { withAllDatabases } from './database-count.ts';
+import { hasNoUser } from './entry-operation.ts';
 import { EntryScope } from './entry-scope.ts';
 import { Databases } from './memory/databases.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
@@ -201,7 +201,7 @@ export class StateMachine extends StateView {
     if (state.clockMs - beforeMs > PAUSE_MS)
       state.parts.sessions.skipPause(beforeMs, state.clockMs, state.rules);
     if (!isAwaited && session === null && isSkippable(record[at]!)) reply = SKIPPED;
-    else if (this.admit(record) || isTimeOperation(record[at]!)) {
+    else if (this.admit(record) || hasNoUser(record[at]!)) {
       state.limitEntry(memoryLimitOf(record, ENTRY_HEADER_BYTES));
       reply = session === null ? this.execute(record, at) : this.executeOnce(session, record, at);
       state.limitEntry(Number.POSITIVE_INFINITY);

@@ -200,6 +200,22 @@ export abstract class StateView {
    */
   abstract read(record: Uint8Array, timeMs: number, expires: boolean): Reply | null;
 
+  /** Whether PUBLISH in a script would count any receiver. */
+  get hasSubscriberCounts(): boolean {
+    return !this.state.parts.subscribers.isEmpty;
+  }
+
+  /** Whether a key or field has expired by this time, but not by the log's clock. */
+  lagsBehind(timeMs: number): boolean {
+    return this.clockMs < timeMs && this.earliestExpiryMs <= timeMs;
+  }
+
+  /** Like `read`, but also returns null if the command meets such a key or field. */
+  readUnlessLagging(record: Uint8Array, timeMs: number): Reply | null {
+    const reply = this.read(record, timeMs, true);
+    return this.state.databases.commons.hasAnticipated ? null : reply;
+  }
+
   has(database: number, key: Uint8Array): boolean {
     return this.state.databases.open(database).hasWithoutCost(key);
   }

@@ -43,6 +43,8 @@ function commandText(command: Command): string {
     case 'timesettled':
     case 'timestep':
       return 'clock';
+    case 'subscribercounts':
+      return 'subscribers';
     case 'statecheck':
       return 'check';
     case 'lpush':

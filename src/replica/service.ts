@@ -30,6 +30,10 @@ export interface ReplicaLog {
   now(): number;
   /** The current time for a read that has no log entry, in ms since 1970. */
   timeMs(nowMs: number): number;
+  /** See `LogTime.ofLeader`. */
+  leaderTimeMs(nowMs: number): number;
+  /** A read waits for a key to expire, so a leader appends the entry for that without a pause. */
+  hurryExpiry(): void;
 }
 
 /** A row of service/unserved/causes.ts, with its sentence for this node. */

@@ -14,6 +14,7 @@ import { FirstAdministrator } from './access/first-administrator.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
 import { NodeServices } from './connections/node-services.ts';
 import { Measurements } from './load/measurements.ts';
+import { CountEntries } from './messages/count-entries.ts';
 import { withReceivers } from './messages/receivers.ts';
 import { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';
@@ -57,7 +58,7 @@ export class ClientService implements Service {
       slowLog: new SlowLog(options.clock, options.log, machine, measurements),
       measurements,
     };
-    this.proposals = new Proposals(view, options.requestTiming);
+    this.proposals = new Proposals(view, options.requestTiming, new CountEntries(this.context));
     this.router = new Router(this.context, this.proposals);
     this.node = new NodeServices(this.context, this.router);
     this.openClusterNotice = new OpenClusterNotice(this.context);

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { index } from '../../src/base/log/ids.ts';
-import { bulk } from '../../src/base/replies/reply.ts';
+import { pack } from '../../src/base/replies/packed-reply.ts';
+import { array, bulk } from '../../src/base/replies/reply.ts';
 import { asOrderedId, newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { Sessions } from '../../src/kv/sessions/sessions.ts';
 import { slow } from '../amount.ts';
@@ -34,6 +35,21 @@ describe('long replies through a failover', { skip: slow }, () => {
     const restored = Sessions.decode(sessions.encode())!;
     assert.equal(restored.digest, sessions.digest);
     assert.deepEqual(restored.replyTo(command, 0, index(3)), reply);
+  });
+
+  it('an ordered session stores a list of 8 MiB, even through a snapshot', () => {
+    const list = array(['a', 'b'].map((letter) => bulk(letter.repeat(4 * 2 ** 20))));
+    for (const reply of [list, pack(list)]) {
+      const sessions = new Sessions();
+      const id = asOrderedId(newSessionId(0, index(1), [1, 2]));
+      const command = { id, sequence: 1, acknowledged: 0 };
+      sessions.replyTo(command, 0, index(2));
+      sessions.keep(command, reply, 16);
+      const restored = Sessions.decode(sessions.encode())!;
+      assert.equal(restored.digest, sessions.digest);
+      for (const one of [sessions, restored])
+        assert.deepEqual(one.replyTo(command, 0, index(3)), list);
+    }
   });
 });
 

@@ -91,12 +91,12 @@ describe('a write in doubt', () => {
     assert.equal(program.call('GET n'), `$${codes.length}`);
   });
 
-  test('is reported as applied if its reply was too long to keep, and the connection stays open', () => {
+  test('gets its reply even if that is too long for the usual room of its session', () => {
     const world = new GatewayWorld(sessionsWith({ replyBytesMax: 100, sessionBytesMax: 100 }));
     const program = world.program(`RPUSH jobs ${'x'.repeat(300)} short`);
     program.pipeline('LPOP jobs');
     world.kill(world.doubt('LPOP', 'applied'));
-    assert.match(program.take(), /^-.* was applied/);
+    assert.equal(program.take(), `$${'x'.repeat(300)}`);
     assert.equal(program.call('LPOP jobs'), '$short');
   });
 

@@ -1,4 +1,4 @@
-import { ChannelPattern } from '../../protocol/channel-pattern.ts';
+import { ChannelPattern } from '../../kv/commands/channel-pattern.ts';
 import type { SubscriptionKind } from '../../protocol/deliveries.ts';
 import type { LinkedNode } from '../cluster/link.ts';
 

@@ -293,6 +293,7 @@ const internalOperations = [
   stateCheck,
   timeSettled,
   timeStep,
+  publish.subscriberCounts,
   once.outcome,
   transaction.atomic,
   ifreply,

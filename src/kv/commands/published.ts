@@ -4,6 +4,7 @@ import type { Publication } from '../changes/publications.ts';
 import { publish } from './cluster/publish.ts';
 import { type Command, decodeCommand, findOperation } from './command.ts';
 import { ifreply } from './guards.ts';
+import { evaluate, evaluateSha } from './scripts.ts';
 import { commandIn, hasOperation, transaction } from './transaction.ts';
 
 /** A message of PUBLISH or SPUBLISH, and the position of that command's reply in its transaction. */
@@ -19,6 +20,17 @@ export function publishIn(record: Uint8Array): 'alone' | 'within' | null {
   return record[at] === transaction.opcode && hasOperation(record, at + 1, publish.opcode)
     ? 'within'
     : null;
+}
+
+/** Whether the record runs a script, which may publish. */
+export function hasScript(record: Uint8Array): boolean {
+  const at = findOperation(record, ENTRY_HEADER_BYTES);
+  if (typeof at !== 'number') return false;
+  const has = ({ opcode }: { readonly opcode: number }) =>
+    record[at] === transaction.opcode
+      ? hasOperation(record, at + 1, opcode)
+      : record[at] === opcode;
+  return has(evaluate) || has(evaluateSha);
 }
 
 /** The messages of the commands that `publishIn` finds. */

@@ -9,7 +9,7 @@ import type { Work } from '../work.ts';
  * limit. The length is the same for a packed reply and for its objects.
  */
 
-/** The length at which XREAD, SPOP and similar commands leave the rest to their next call. */
+/** The length at which XREAD and similar commands leave the rest to their next call. */
 export const PAGE_BYTES = 16 * 1024 * 1024;
 
 /** Measures a list item by item, while it is built. */

@@ -6,6 +6,8 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
   16: {
     feedsBeginWithPermission: false,
+    wholeSetPops: false,
+    longOrderedReplies: false,
     loginAdvice: new Map(NEWEST_RULES.loginAdvice).set(
       'requirepass',
       "to require a password, give the nodes a --peer-secret-file, and run this once for the whole cluster: dkvs acl setuser default on resetpass '>PASSWORD' allkeys allchannels allcommands",

@@ -12,6 +12,26 @@ export class Commons {
   /** The number of keys ever created. So a serial identifies a key among those of all databases. */
   keysCreated = 0;
 
+  /** Whether the last `at` has hidden a key or field that hasn't expired by the log's clock. */
+  hasAnticipated = false;
+  /** The log's clock while `at` runs. */
+  private loggedMs = Number.POSITIVE_INFINITY;
+
+  /** Whether an expiry time has passed. */
+  hasPassed(expiresAtMs: number): boolean {
+    if (expiresAtMs > this.clockMs) return false;
+    if (expiresAtMs > this.loggedMs) this.hasAnticipated = true;
+    return true;
+  }
+
+  /** How many expiry times have passed. @param countUpTo counts those up to a time */
+  countPassed(countUpTo: (ms: number) => number): number {
+    const count = countUpTo(this.clockMs);
+    if (this.loggedMs < this.clockMs && countUpTo(this.loggedMs) < count)
+      this.hasAnticipated = true;
+    return count;
+  }
+
   advanceClock(ms: number): void {
     if (ms > this.clockMs) this.clockMs = ms;
   }
@@ -19,9 +39,12 @@ export class Commons {
   /** Runs `read` as if the clock showed `ms`, if that is later. */
   at<T>(ms: number, read: () => T): T {
     const { clockMs } = this;
+    this.loggedMs = clockMs;
+    this.hasAnticipated = false;
     this.advanceClock(ms);
     const result = read();
     this.clockMs = clockMs;
+    this.loggedMs = Number.POSITIVE_INFINITY;
     return result;
   }
 }

@@ -98,7 +98,7 @@ export class Keyspace {
   }
 
   private get dueSize(): number {
-    return this.hasDue ? this.expiries.countUpTo(this.commons.clockMs) : 0;
+    return this.hasDue ? this.commons.countPassed((ms) => this.expiries.countUpTo(ms)) : 0;
   }
 
   /** The number of stored keys, including expired ones that haven't been removed yet. */
@@ -138,8 +138,9 @@ export class Keyspace {
     return this.keyAt(address!);
   }
 
-  isDue(item: Item): boolean {
-    return item.expiresAtMs !== NO_EXPIRY && item.expiresAtMs <= this.commons.clockMs;
+  /** Whether a key, or a field of a hash, has expired. */
+  isDue({ expiresAtMs }: Pick<Item, 'expiresAtMs'>): boolean {
+    return expiresAtMs !== NO_EXPIRY && this.commons.hasPassed(expiresAtMs);
   }
 
   /** Memory allocated for keys and values, in bytes. */
@@ -558,7 +559,7 @@ export class Keyspace {
   private unlessDue(address: Address): Address {
     if (address === NOWHERE || !this.hasDue) return address;
     const expiresAtMs = this.cells.expiresAtMs(address);
-    return expiresAtMs !== NO_EXPIRY && expiresAtMs <= this.commons.clockMs ? NOWHERE : address;
+    return expiresAtMs !== NO_EXPIRY && this.commons.hasPassed(expiresAtMs) ? NOWHERE : address;
   }
 
   private findStored(key: Uint8Array): Address {

@@ -11,6 +11,7 @@ import { REPLY_BYTES, SHORT_REPLY_BYTES } from './follower-sessions.ts';
  * - A gateway acknowledges its replies immediately, unless it is dead or cut off. So a command that needs
  *   room takes it from sessions that have been idle for `ABANDONED_MS`. Those sessions may keep
  *   `keptBytes` in total.
+ * - Replies above `longestReply` have a separate room, so that they delay no shorter ones.
  */
 
 /** The idle time after which a session may lose its replies. It is longer than a failover, and shorter
@@ -22,9 +23,17 @@ export const PAUSE_MS = 1000;
 
 export const keptBytes = ({ bytesMax }: SessionLimits): number => bytesMax / 2;
 
-/** A longer reply is never stored, so its command doesn't wait for room. The longest value fits. */
+/** The longest reply in the usual room. The longest value fits. Below feature level 16, a longer reply
+ *  isn't stored. */
 export const longestReply = (limits: SessionLimits): number =>
   Math.min(limits.sessionBytesMax + limits.replyBytesMax, limits.bytesMax / 2);
+
+/**
+ * The room for a reply above `longestReply`. Any reply fits once the abandoned ones are dropped.
+ * @param longBytes the stored replies of that kind
+ */
+export const longRoom = (limits: SessionLimits, longBytes: number): number =>
+  longBytes <= keptBytes(limits) ? Number.POSITIVE_INFINITY : 4 * limits.bytesMax - longBytes;
 
 /**
  * The longest reply that fits into an ordered session now.

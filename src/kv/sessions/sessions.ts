@@ -3,14 +3,14 @@ import {
   ByteWriter,
   byteString,
   bytesEqual,
-  bytesOf,
   EMPTY_BYTES,
 } from '../../base/bytes/bytes.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 import { FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import type { Index } from '../../base/log/ids.ts';
-import { isList, readReply, writeReply } from '../../base/replies/packed-reply.ts';
+import { isList, ReplyCursor, writeReply } from '../../base/replies/packed-reply.ts';
 import { type ErrorReply, error, OK, type Reply } from '../../base/replies/reply.ts';
+import { roughReplyBytes } from '../commands/reply-size.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
@@ -21,10 +21,12 @@ import {
   earlierOrderedRoom,
   keptBytes,
   longestReply,
+  longRoom,
   orderedRoom,
   PAUSE_MS,
 } from './ordered-sessions.ts';
 import { isFollowerId, isFresh, isOrderedId, SESSION_ID_BYTES } from './session-id.ts';
+import { type KeptReply, packedBytes, replyIn, writeKept } from './stored-reply.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
 export interface CommandSession {
@@ -38,6 +40,8 @@ export interface CommandSession {
 
 /** The fixed cost of checking one session in `reread`, expressed as a number of bytes hashed. */
 const SESSION_BYTES = 64;
+/** A longer reply is kept outside the heap. */
+const LONG_BYTES = 5 * 1024 * 1024;
 /** The most expired sessions that one command removes. */
 const REMOVALS_MAX = 16;
 
@@ -75,9 +79,7 @@ function encodedOk(): { readonly bytes: number; readonly hash: number } {
 }
 
 interface StoredReply {
-  /** The reply. A list is kept packed in a byte string, because as objects the replies of all sessions
-   *  could fill the heap. */
-  readonly reply: Reply | string;
+  readonly reply: KeptReply;
   readonly bytes: number;
   /** What this reply adds to `Sessions.digest`. */
   readonly share: number;
@@ -104,19 +106,32 @@ interface Session {
 export class Sessions {
   /** A hash of all sessions and their replies; 0 if there are none. */
   digest = 0;
-  limits: SessionLimits;
+  private currentLimits: SessionLimits;
   /** The sessions by id as a byte string, ordered by the second of their last use. */
   private readonly byId: Map<string, Session> = new Map();
-  /** The stored replies of all sessions, and of the ordered ones. */
+  /** The stored replies of all sessions, and of the ordered ones. Neither includes `longBytes`. */
   bytes = 0;
   orderedBytes = 0;
+  /** The replies of ordered sessions that are above `longestReply`. */
+  longBytes = 0;
   /** The session of the last command, cached because a busy client often sends several commands in a
    *  row. */
   private recent: Session | null = null;
   private scratch = new ByteWriter();
 
   constructor(limits = defaultLimits.sessions) {
-    this.limits = limits;
+    this.currentLimits = limits;
+  }
+
+  get limits(): SessionLimits {
+    return this.currentLimits;
+  }
+
+  /** The limits decide which replies are long, so all are counted again. */
+  set limits(limits: SessionLimits) {
+    for (const session of this.byId.values()) this.countAll(session, -1);
+    this.currentLimits = limits;
+    for (const session of this.byId.values()) this.countAll(session, 1);
   }
 
   get size(): number {
@@ -144,7 +159,7 @@ export class Sessions {
     this.acknowledge(session, command.acknowledged);
     if (command.sequence <= session.acknowledged) return acknowledgedBefore;
     const stored = session.replies.get(command.sequence);
-    if (stored !== undefined) return replyIn(stored);
+    if (stored !== undefined) return replyIn(stored.reply);
     if (isOrdered && !mayFollow(session, command.sequence - 1)) return outOfOrder;
     const sessionBytesMax = isOrdered ? this.limits.replyBytesMax : this.limits.sessionBytesMax;
     if (session.bytes >= sessionBytesMax) return tooManyReplies;
@@ -169,15 +184,18 @@ export class Sessions {
    *  be undone unless `makeRoomFor` succeeds. */
   isShortOfRoom(rules: Rules): boolean {
     if (!rules.orderedReplyRoom || !isOrderedId(this.recent!.id)) return false;
-    return this.room < longestReply(this.limits);
+    return this.room < longestReply(this.limits) || this.longBytes > keptBytes(this.limits);
   }
 
   /** @returns false if the reply doesn't fit yet, so that its command has to wait */
   makeRoomFor(reply: Reply, clockMs: number): boolean {
     const bytes = lengthOf(reply);
-    if (bytes > longestReply(this.limits)) return true;
-    if (bytes > this.room) this.releaseAbandoned(clockMs);
-    return bytes <= this.room;
+    const { limits } = this;
+    // Below feature level 16, `longBytes` is 0, so a long reply never waits.
+    const room = () =>
+      bytes > longestReply(limits) ? longRoom(limits, this.longBytes) : this.room;
+    if (bytes > room()) this.releaseAbandoned(clockMs);
+    return bytes <= room();
   }
 
   /** Drops the replies of idle sessions, as if they were acknowledged. Sessions with the highest product
@@ -200,7 +218,8 @@ export class Sessions {
 
   /** Called when the log's clock has jumped from `beforeMs` by more than `PAUSE_MS`. */
   skipPause(beforeMs: number, clockMs: number, rules: Rules): void {
-    if (!rules.orderedReplyRoom || this.orderedBytes <= keptBytes(this.limits)) return;
+    const bytes = this.orderedBytes + this.longBytes;
+    if (!rules.orderedReplyRoom || bytes <= keptBytes(this.limits)) return;
     for (const session of this.holders) {
       const idleMs = beforeMs - session.lastUsedMs + PAUSE_MS;
       if (idleMs <= ABANDONED_MS) this.touch(session, clockMs - idleMs);
@@ -226,6 +245,7 @@ export class Sessions {
 
   private longestReplyOf({ bytes, id }: Session, rules: Rules): number {
     const { limits } = this;
+    if (isOrderedId(id) && rules.longOrderedReplies) return Number.POSITIVE_INFINITY;
     if (isOrderedId(id))
       return rules.orderedReplyRoom ? longestReply(limits) : earlierOrderedRoom(limits, this.bytes);
     if (!isFollowerId(id)) return limits.replyBytesMax;
@@ -238,10 +258,20 @@ export class Sessions {
     return isOrderedId(id) ? 0 : this.bytes - this.orderedBytes;
   }
 
-  private count(session: Session, bytes: number): void {
-    session.bytes += bytes;
-    this.bytes += bytes;
-    if (isOrderedId(session.id)) this.orderedBytes += bytes;
+  /** Adds one reply to the sums, or subtracts it. */
+  private count(session: Session, { bytes }: StoredReply, sign: 1 | -1): void {
+    session.bytes += sign * bytes;
+    const isOrdered = isOrderedId(session.id);
+    if (isOrdered && bytes - REPLY_BYTES > longestReply(this.limits))
+      this.longBytes += sign * bytes;
+    else {
+      this.bytes += sign * bytes;
+      if (isOrdered) this.orderedBytes += sign * bytes;
+    }
+  }
+
+  private countAll(session: Session, sign: 1 | -1): void {
+    for (const stored of session.replies.values()) this.count(session, stored, sign);
   }
 
   private put(
@@ -251,30 +281,38 @@ export class Sessions {
     room = this.limits.replyBytesMax,
   ): void {
     let { bytes, hash } = ENCODED_OK;
-    let kept: Reply | string = reply;
+    let kept: KeptReply = reply;
     if ((reply.kind === 'packed' || reply.kind === 'bulk') && reply.bytes.length > room) {
       this.put(session, sequence, tooLongReply);
       return;
     }
-    if (reply !== OK) {
+    if (reply !== OK && room > LONG_BYTES && roughReplyBytes(reply) > LONG_BYTES) {
+      kept = packedBytes(reply);
+      bytes = kept.length;
+      hash = murmur3(kept, 0, bytes, 0);
+    } else if (reply !== OK) {
       const { scratch } = this;
       scratch.clear();
       writeReply(scratch, reply);
       bytes = scratch.length;
-      if (bytes > room) {
-        this.scratch = new ByteWriter();
-        this.put(session, sequence, tooLongReply);
-        return;
+      if (bytes > Math.min(room, this.limits.replyBytesMax)) this.scratch = new ByteWriter();
+      if (bytes <= room) {
+        hash = murmur3(scratch.bytes, 0, bytes, 0);
+        if (isList(reply)) kept = byteString(scratch.bytes, 0, bytes);
       }
-      hash = murmur3(scratch.bytes, 0, bytes, 0);
-      if (isList(reply)) kept = byteString(scratch.bytes, 0, bytes);
-      if (bytes > this.limits.replyBytesMax) this.scratch = new ByteWriter();
     }
-    bytes += REPLY_BYTES;
-    const share = mix(hash ^ session.idHash, sequence);
-    session.replies.set(sequence, { reply: kept, bytes, share });
-    this.count(session, bytes);
-    this.digest = (this.digest + share) | 0;
+    if (bytes > room) {
+      this.put(session, sequence, tooLongReply);
+      return;
+    }
+    const stored = {
+      reply: kept,
+      bytes: bytes + REPLY_BYTES,
+      share: mix(hash ^ session.idHash, sequence),
+    };
+    session.replies.set(sequence, stored);
+    this.count(session, stored, 1);
+    this.digest = (this.digest + stored.share) | 0;
   }
 
   /** Finds the session with this id. An unknown id starts a new session if it was issued recently, and
@@ -338,7 +376,7 @@ export class Sessions {
     const stored = session.replies.get(sequence);
     if (stored === undefined) return;
     session.replies.delete(sequence);
-    this.count(session, -stored.bytes);
+    this.count(session, stored, -1);
     this.digest = (this.digest - stored.share) | 0;
   }
 
@@ -383,7 +421,7 @@ export class Sessions {
   private remove(session: Session): void {
     for (const { share } of session.replies.values()) this.digest = (this.digest - share) | 0;
     this.digest = (this.digest - session.share) | 0;
-    this.count(session, -session.bytes);
+    this.countAll(session, -1);
     this.byId.delete(byteString(session.id));
     if (this.recent === session) this.recent = null;
   }
@@ -403,10 +441,10 @@ export class Sessions {
       bytes += SESSION_BYTES;
       for (const [sequence, { reply, share }] of session.replies) {
         writer.clear();
-        writeStored(writer, reply);
-        const hash = murmur3(writer.bytes, 0, writer.length, 0);
-        findings.compare(mix(hash ^ idHash, sequence), share);
-        bytes += REPLY_BYTES + writer.length;
+        if (!(reply instanceof Uint8Array)) writeKept(writer, reply);
+        const packed = reply instanceof Uint8Array ? reply : writer.view();
+        findings.compare(mix(murmur3(packed, 0, packed.length, 0) ^ idHash, sequence), share);
+        bytes += REPLY_BYTES + packed.length;
         if (bytes < REREAD_BYTES) continue;
         yield bytes;
         bytes = 0;
@@ -422,10 +460,10 @@ export class Sessions {
    *       sequence u64 · reply (base/replies/packed-reply.ts)
    */
   encode(): Uint8Array {
-    const writer = new ByteWriter(this.byId.size * 64 + this.bytes);
+    const writer = new ByteWriter(this.byId.size * 64 + this.bytes + this.longBytes);
     for (const { id, lastUsedMs, acknowledged, replies } of this.byId.values()) {
       writer.raw(id).u64(lastUsedMs).u64(acknowledged).u32(replies.size);
-      for (const [sequence, { reply }] of replies) writeStored(writer.u64(sequence), reply);
+      for (const [sequence, { reply }] of replies) writeKept(writer.u64(sequence), reply);
     }
     return writer.view();
   }
@@ -451,7 +489,8 @@ export class Sessions {
       sessions.digest = (sessions.digest + session.share) | 0;
       for (let left = reader.u32(); left > 0 && reader.ok; left--) {
         const sequence = reader.u64();
-        sessions.put(session, sequence, readReply(reader), bytes.length);
+        const reply = new ReplyCursor(reader).readPacked();
+        if (reader.ok) sessions.put(session, sequence, reply, bytes.length);
       }
     }
     return reader.ok ? sessions : null;
@@ -463,23 +502,16 @@ export class Sessions {
 function mayFollow({ acknowledged, replies }: Session, sequence: number): boolean {
   const reply = replies.get(sequence)?.reply;
   if (reply === undefined) return sequence <= acknowledged;
-  return typeof reply === 'string' || !isCancelled(reply);
+  return typeof reply === 'string' || reply instanceof Uint8Array || !isCancelled(reply);
 }
 
 /** The length of a reply as it is stored. */
 function lengthOf(reply: Reply): number {
   if (reply === OK) return ENCODED_OK.bytes;
+  if (reply.kind === 'packed') return reply.bytes.length;
   const writer = new ByteWriter();
   writeReply(writer, reply);
   return writer.length;
-}
-
-const replyIn = ({ reply }: StoredReply): Reply =>
-  typeof reply === 'string' ? readReply(new ByteReader(bytesOf(reply))) : reply;
-
-function writeStored(writer: ByteWriter, reply: StoredReply['reply']): void {
-  if (typeof reply === 'string') writer.rawText(reply);
-  else writeReply(writer, reply);
 }
 
 function decodeOwners(bytes: Uint8Array): ReadonlyMap<string, number> | null {

@@ -11,6 +11,7 @@ import { Removals } from '../removals.ts';
 import type { Savepoint } from '../savepoint.ts';
 import { decodeScriptTime, encodeScriptTime, NO_SCRIPT_TIME } from '../script-time.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
+import { SubscriberCounts } from '../scripts/subscriber-counts.ts';
 import { Sessions } from '../sessions/sessions.ts';
 import { MalformedState, type PartFilter, type StatePart, UnknownState } from './state-stream.ts';
 
@@ -32,6 +33,8 @@ const SCRIPT_TIME = 45;
 /** The part that exists while the log's time is unsettled, from feature level 9. */
 const UNSETTLED = 46;
 const KEY_EVENTS = 50;
+/** The numbers of subscribers that scripts see, from feature level 16. */
+const SUBSCRIBERS = 55;
 const USERS = 60;
 /** The changes of the keys that users may read, from feature level 11. */
 const PERMISSION_HISTORY = 65;
@@ -55,6 +58,7 @@ export interface StateParts {
   unsettledSince: Revision | null;
   /** Which changes are published (changes/key-events.ts). */
   keyEvents: number;
+  readonly subscribers: SubscriberCounts;
   /** The values that clients have set for `script-steps-max` and for the Redis settings that DKVS
    *  ignores. */
   settings: ChangedSettings;
@@ -73,17 +77,18 @@ export const noParts = (): StateParts => ({
   scriptTimeUs: NO_SCRIPT_TIME,
   unsettledSince: null,
   keyEvents: 0,
+  subscribers: new SubscriberCounts(),
   settings: new Map(),
   users: new Users(),
   permissionHistory: new PermissionHistory(),
   history: new History(),
 });
 
-/** The parts that change in place. The others are values, which a change replaces. Sessions and the
- *  history of permissions change only before and after a command. */
+/** The parts that change in place. The others are values, which a change replaces. Sessions, the
+ *  history of permissions and the counts of subscribers never change within a savepoint. */
 type MutablePart = {
   [K in keyof StateParts]: StateParts[K] extends object
-    ? Exclude<K, 'sessions' | 'settings' | 'permissionHistory'>
+    ? Exclude<K, 'sessions' | 'settings' | 'permissionHistory' | 'subscribers'>
     : never;
 }[keyof StateParts];
 
@@ -115,7 +120,7 @@ export function partsDigest(parts: StateParts): number {
     scriptTimeUs === NO_SCRIPT_TIME ? 0 : murmur3(encodeScriptTime(scriptTimeUs), 0, 8, 4);
   const owed = parts.overdrafts?.reduce((hash, bytes) => mix(hash, bytes), 7) ?? 0;
   const limit = owed + (dataBytesMax === 0 ? 0 : mix(1, dataBytesMax));
-  const events = keyEvents === 0 ? 0 : mix(2, keyEvents);
+  const events = (keyEvents === 0 ? 0 : mix(2, keyEvents)) + parts.subscribers.digest;
   const texts = encodeSettings(settings);
   const others = texts.length === 0 ? 0 : murmur3(texts, 0, texts.length, 3);
   const reset = parts.sessionsFrom === 0 ? 0 : mix(6, parts.sessionsFrom);
@@ -149,6 +154,8 @@ export function encodeParts(state: StateParts): readonly StatePart[] {
     parts.push({ tag: UNSETTLED, bytes: encodeU64(state.unsettledSince) });
   }
   if (keyEvents > 0) parts.push({ tag: KEY_EVENTS, bytes: encodeU64(keyEvents) });
+  if (!state.subscribers.isEmpty)
+    parts.push({ tag: SUBSCRIBERS, bytes: state.subscribers.encode() });
   if (settings.size > 0) parts.push({ tag: SETTINGS, bytes: encodeSettings(settings) });
   if (users.changes > 0) parts.push({ tag: USERS, bytes: users.encode() });
   if (!state.permissionHistory.isEmpty) {
@@ -180,7 +187,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   const state = noParts();
   let { removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } =
     state;
-  let { overdrafts, permissionHistory, sessionsFrom, unsettledSince } = state;
+  let { overdrafts, permissionHistory, sessionsFrom, subscribers, unsettledSince } = state;
   const history: Uint8Array[] = [];
   const owners = parts.find(({ tag }) => tag === OWNERS)?.bytes;
   const further = parts.find(({ tag }) => tag === FURTHER_REMOVALS)?.bytes;
@@ -195,6 +202,8 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     else if (tag === SCRIPT_TIME) scriptTimeUs = decodeScriptTime(bytes) ?? malformed('times');
     else if (tag === UNSETTLED) unsettledSince = revision(decodeU64(bytes) ?? malformed('times'));
     else if (tag === KEY_EVENTS) keyEvents = decodeU64(bytes, EVENTS_MAX) ?? malformed('events');
+    else if (tag === SUBSCRIBERS)
+      subscribers = SubscriberCounts.decode(bytes) ?? malformed('counts of subscribers');
     else if (tag === SETTINGS) settings = decodeSettings(bytes);
     else if (tag === USERS) users = Users.decode(bytes) ?? malformed('users');
     else if (tag === PERMISSION_HISTORY)
@@ -207,6 +216,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     ...{ removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users },
     overdrafts,
     sessionsFrom,
+    subscribers,
     unsettledSince,
     permissionHistory,
     history: changes,

@@ -1,9 +1,15 @@
 import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
-import type { AppendEntriesResponse, Message, RequestVoteResponse } from '../../raft/messages.ts';
+import type {
+  AppendEntriesResponse,
+  Message,
+  ReadIndexResponse,
+  RequestVoteResponse,
+} from '../../raft/messages.ts';
 
 /**
  * What a member tells the leader about itself. It travels in the frame of an acknowledgement, but is no
  * part of consensus: the core neither writes nor reads it. The frame of a vote carries only the clock.
+ * So does a leader's ReadIndexResponse, in which the clock is the log's time.
  */
 export interface MemberReport {
   /** What the sender's clock shows, in ms since 1970 (replica/time/); 0 if unknown. */
@@ -49,7 +55,8 @@ type ReportCarrier = AppendEntriesResponse | RequestVoteResponse;
 
 /** A message as it arrives from a peer. */
 export type ReceivedMessage =
-  | Exclude<Message, ReportCarrier>
+  | Exclude<Message, ReportCarrier | ReadIndexResponse>
+  | (ReadIndexResponse & { readonly timeMs?: number })
   | (ReportCarrier & { readonly report: MemberReport });
 
 export const carriesReport = (message: Message): message is ReportCarrier =>

@@ -175,9 +175,10 @@ const fieldsOf: {
   ReadRound: round,
   ReadRoundResponse: round,
   ReadIndex: readIndex,
-  ReadIndexResponse: (fields, message) =>
+  ReadIndexResponse: (fields, message, report) =>
     Object.assign(readIndex(fields, message), {
       index: fields.u64(message.index),
+      timeMs: fields.since(16).u64(report.clockMs),
     }),
 };
 

@@ -179,10 +179,19 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     return this.logTime.current(nowMs);
   }
 
+  leaderTimeMs(nowMs: number): number {
+    return this.logTime.ofLeader(nowMs);
+  }
+
+  hurryExpiry(): void {
+    this.expiryTicks.endPause();
+  }
+
   /** A peer's message has arrived. */
   step(message: ReceivedMessage): void {
     const nowMs = this.clock.now();
     if (carriesReport(message)) this.logTime.heard(message.from, message.report.clockMs, nowMs);
+    if (message.kind === 'ReadIndexResponse') this.logTime.told(message.term, message.timeMs ?? 0);
     this.raft.step(nowMs, message);
     this.service.heard(message, nowMs);
     this.probe?.heard(message);
@@ -348,7 +357,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** @param heldUs how long the message has waited for the disk */
   private send(message: Message, heldUs = 0): void {
     this.probe?.sent(message);
-    this.peers.send(message, carriesReport(message) ? this.report(heldUs) : NO_REPORT);
+    if (message.kind === 'ReadIndexResponse')
+      this.peers.send(message, { ...NO_REPORT, clockMs: this.leaderTimeMs(this.clock.now()) });
+    else this.peers.send(message, carriesReport(message) ? this.report(heldUs) : NO_REPORT);
   }
 
   private report(heldUs: number): MemberReport {
@@ -465,7 +476,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.probe?.applied(entry, reply);
     if (entry.type === EntryType.Configuration) this.onConfiguration(entry.index, entry.payload);
     this.service.applied(entry, reply);
-    if (entry.type === EntryType.Command) this.checks.applied(entry);
+    if (entry.type === EntryType.Command) {
+      this.checks.applied(entry);
+      this.growth.applied(entry.record, reply);
+    }
     this.snapshots.applied(entry);
     this.raft.applied(entry.index);
   }

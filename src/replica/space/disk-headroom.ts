@@ -33,6 +33,10 @@ const DELETES_SHARE = 0.5;
 /** The usable bytes that a node reports when its log has space only for deletes. */
 export const SPACE_FOR_DELETES = 1;
 
+/** Whether the data is so near the limit of the disks that a burst of writes may reach it. */
+export const isShortOf = (growthBytes: number, dataBytes: number): boolean =>
+  growthBytes <= LOW_SHARE * dataBytes;
+
 /**
  * Divides the disk between log and snapshots, so that the log can always be shortened.
  *
@@ -61,6 +65,8 @@ export class DiskHeadroom {
   private readonly unstoredBytesMax: number;
   /** The free space at the last measurement; Infinity: unknown. */
   freeBytes = Number.POSITIVE_INFINITY;
+  /** The result of `isShortOf` for this node's disk, at the last measurement. */
+  isShort = false;
   /** When to measure the free disk space again. */
   nextDeadlineMs = 0;
   /**
@@ -103,6 +109,7 @@ export class DiskHeadroom {
     if (nowMs < this.nextDeadlineMs) return;
     this.nextDeadlineMs = nowMs + MEASURE_MS;
     this.freeBytes = this.storage.freeBytes;
+    this.isShort = isShortOf(this.growthOn(this.diskBytes), this.machine.dataBytes);
     if (nowMs < this.nextSampleMs) return;
     this.nextSampleMs = nowMs + MEASURE_MS;
     this.samples = [this.freeBytes + this.storage.ownBytes, ...this.samples.slice(0, SAMPLES - 1)];
@@ -183,9 +190,10 @@ export class DiskHeadroom {
   }
 
   /** By how many bytes the data may grow on a disk of this size; negative if there is too much data
-   *  already. */
-  marginOn(diskBytes: number): number {
-    return this.allowedOn(diskBytes) - this.machine.snapshotBytes;
+   *  already.
+   *  @param reserveShare allows this share of the data in addition; it must be below `OVERSHOOT` */
+  marginOn(diskBytes: number, reserveShare = 0): number {
+    return (1 + reserveShare) * this.allowedOn(diskBytes) - this.machine.snapshotBytes;
   }
 
   /** By how many bytes the data may grow on this node. */

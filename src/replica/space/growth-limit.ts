@@ -1,14 +1,16 @@
 import { writeCeiling, writeMemoryLimit } from '../../base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/log/ids.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import { marginEnd } from '../../kv/memory-margin.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { MemberReadings, type Reading, SILENT_AFTER_MS } from '../member-readings.ts';
-import { type DiskHeadroom, SPACE_FOR_DELETES } from './disk-headroom.ts';
+import { type DiskHeadroom, isShortOf, SPACE_FOR_DELETES } from './disk-headroom.ts';
 import { ballastBytes, mayShrink } from './may-shrink.ts';
+import { hasPop, RESERVE_SHARE, RecentPops } from './recent-pops.ts';
 
 const NONE: readonly NodeId[] = [];
 /** The available disk space of the members is computed again after this time. */
@@ -19,7 +21,7 @@ const STEP_SHARE = 1 / 8;
 /** An entry still counts as a delete if this fraction of a segment in it deletes nothing. */
 const BALLAST_SHARE = 1 / 256;
 
-type Machine = Pick<StateView, 'lastApplied' | 'dataBytes'>;
+type Machine = Pick<StateView, 'lastApplied' | 'dataBytes' | 'clockMs'>;
 
 /**
  * Whether the cluster has the disk space for more data. Each member says how much of its disk it
@@ -35,6 +37,9 @@ export class GrowthLimit {
   private readonly headroom: DiskHeadroom;
   private readonly machine: Machine;
   private readonly reports = new MemberReadings();
+  private readonly pops: RecentPops;
+  /** Whether the disks may soon be full, as far as this node knows. */
+  private isShort = false;
   /**
    * The bytes that a majority can still store, minus what this leader has appended since the
    * measurement. Most commands only subtract from it.
@@ -58,6 +63,7 @@ export class GrowthLimit {
     this.raft = raft;
     this.headroom = headroom;
     this.machine = machine;
+    this.pops = new RecentPops(machine);
   }
 
   heard(from: NodeId, diskBytes: number, nowMs: number): void {
@@ -67,6 +73,11 @@ export class GrowthLimit {
       this.sparingUntilMs = nowMs;
     }
     this.reports.set(from, diskBytes, nowMs);
+  }
+
+  /** Must be called with each applied command. */
+  applied(record: Uint8Array, reply: Reply): void {
+    if (this.isShort || this.headroom.isShort) this.pops.applied(record, reply);
   }
 
   /** Whether the member has said that its log has no space at all. */
@@ -79,8 +90,17 @@ export class GrowthLimit {
   lackSpaceFor(record: Uint8Array, nowMs: number): readonly NodeId[] {
     if (this.raft.status.role !== 'leader' || this.allows(record.length, nowMs)) return NONE;
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
-    const isHarmless = typeof command === 'string' || !mayGrow(command);
-    return isHarmless ? NONE : this.shortMembers(record.length, nowMs);
+    if (typeof command === 'string') return NONE;
+    const fits = mayGrow(command)
+      ? this.pops.mayBeRecord(command) && this.fitsReserve(record.length, RESERVE_SHARE, nowMs)
+      : !hasPop(command) || this.fitsReserve(0, RESERVE_SHARE / 2, nowMs);
+    return fits ? NONE : this.shortMembers(record.length, nowMs);
+  }
+
+  /** Whether a majority has space for this many more bytes in the reserve of workers (recent-pops.ts). */
+  private fitsReserve(bytes: number, share: number, nowMs: number): boolean {
+    const unappliedBytes = bytes > 0 ? this.unappliedBytes : 0;
+    return this.headroom.marginOn(this.diskOfMajority(nowMs), share) >= bytes + unappliedBytes;
   }
 
   /**
@@ -150,7 +170,8 @@ export class GrowthLimit {
     const { machine } = this;
     const isOld = machine.lastApplied !== this.measuredAt || nowMs >= this.measureMs;
     if (isOld || bytes > this.spareBytes) {
-      this.spareBytes = this.growthOfMajority(nowMs) - this.unappliedBytes;
+      this.spareBytes = this.headroom.growthOn(this.diskOfMajority(nowMs)) - this.unappliedBytes;
+      this.isShort = isShortOf(this.spareBytes, machine.dataBytes);
       this.measuredAt = machine.lastApplied;
       this.measureMs = nowMs + MEASURE_MS;
     }
@@ -163,11 +184,11 @@ export class GrowthLimit {
     return this.shortMembers(bytes, nowMs).length === 0;
   }
 
-  /** By how many bytes the data may grow while a majority can still store it. */
-  private growthOfMajority(nowMs: number): number {
+  /** The disk space that a majority of the members can use. */
+  private diskOfMajority(nowMs: number): number {
     const { quorum } = this.raft.status;
     const diskOf = (peer: NodeId) => this.diskOf(peer, nowMs);
-    return this.headroom.growthOn(quorum.reached(this.headroom.usableBytes, diskOf));
+    return quorum.reached(this.headroom.usableBytes, diskOf);
   }
 
   /** The voters that report too little disk space for this many more bytes. */

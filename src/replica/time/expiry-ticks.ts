@@ -35,6 +35,10 @@ export class ExpiryTicks {
     return Math.max(this.time.whenMs(earliestExpiryMs), this.pausedUntilMs);
   }
 
+  endPause(): void {
+    this.pausedUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
   run(nowMs: number): void {
     const { machine, driver } = this;
     const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, OLDEST_LIVE_LEVEL));

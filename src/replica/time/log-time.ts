@@ -39,6 +39,9 @@ export class LogTime {
   private followedAtMs = 0;
   /** The latest time that this node's disk had at the start. */
   private readonly recoveredMs: number;
+  /** The latest time that a leader has sent with a read index, and that leader's term. */
+  private toldMs = 0;
+  private toldTerm = 0;
   private watchAtMs = 0;
   /** This node's wall clock minus its monotonic clock, when it last compared them. */
   private wallOffsetMs: number;
@@ -80,6 +83,19 @@ export class LogTime {
     // A read must not see a step of an unsettled time before the TTLs have been extended.
     const isOwn = this.raft.status.role === 'leader' && this.context.machine.isTimeSettled;
     return isOwn ? this.leading(nowMs).clock.read(nowMs) : Math.floor(this.continuedMs(nowMs));
+  }
+
+  /** Records the time that a leader has sent with a read index; 0 if its build sends none. */
+  told(term: Term, timeMs: number): void {
+    if (term < this.toldTerm) return;
+    this.toldMs = term === this.toldTerm ? Math.max(timeMs, this.toldMs) : timeMs;
+    this.toldTerm = term;
+  }
+
+  /** A time that the leader has reached, and that is no earlier than the arrival of any confirmed read.
+   *  A follower's `current` is only an estimate, which may be either too early or too late. */
+  ofLeader(nowMs: number): number {
+    return this.raft.status.role === 'leader' ? this.current(nowMs) : this.toldMs;
   }
 
   /** The moment on the local monotonic clock at which this leader's time reaches `timeMs`. */

@@ -103,6 +103,7 @@ export interface ConnectedClient extends Client, Subscriber {
   /** The client's output, whose settings determine how the next replies are written. */
   readonly output: ClientOutput;
   readonly socket: SocketControl;
+  readonly activity: Pick<ClientActivity, 'inputBytes'>;
 }
 
 /** What handlers may do with the socket of a client. */

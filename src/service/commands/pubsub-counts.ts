@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { loopStep, mapLong } from '../../base/long-loops.ts';
 import { array, bulk, error, integer, type Reply } from '../../base/replies/reply.ts';
-import { ChannelPattern } from '../../protocol/channel-pattern.ts';
+import { ChannelPattern } from '../../kv/commands/channel-pattern.ts';
 import { subcommandUsage } from '../../protocol/errors.ts';
 import type { Client, ConnectionHandler, Services } from '../caller/client.ts';
 import type { Deferred } from '../requests/deferred-reply.ts';

@@ -6,6 +6,7 @@ import type { SubscriptionKind } from '../../protocol/deliveries.ts';
 import type { ConnectedClient, ConnectionHandler } from '../caller/client.ts';
 import { AwaitedReply } from '../requests/awaited-reply.ts';
 import { whyCantServe } from '../unserved/causes.ts';
+import { afterMessages } from './after-messages.ts';
 
 // The commands that subscribe and unsubscribe. Messages are delivered by subscriptions.ts.
 
@@ -67,9 +68,8 @@ const subscribing =
     );
   };
 
-const unsubscribing =
-  (word: string, kind: SubscriptionKind): ConnectionHandler<'subscriptions', ConnectedClient> =>
-  (connection, { subscriptions }, args) => {
+const unsubscribing = (word: string, kind: SubscriptionKind) =>
+  afterMessages((connection, { subscriptions }, args) => {
     if (isBehind(connection)) return NOT_YET;
     const asked = mapLong(args.slice(1), (name) => byteString(name));
     const names = asked.length === 0 ? connection.subscribed.names(kind) : asked;
@@ -80,7 +80,7 @@ const unsubscribing =
         return [bulk(word), bulk(name), countOf(connection, kind)];
       }),
     );
-  };
+  });
 
 export const subscribe = subscribing('subscribe', 'channel');
 export const psubscribe = subscribing('psubscribe', 'pattern');

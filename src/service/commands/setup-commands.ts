@@ -38,6 +38,7 @@ import { usualLevelOf } from '../requests/read-level.ts';
 import { catchingUp, noLeader } from '../requests/refusals.ts';
 import { whyCantServe } from '../unserved/causes.ts';
 import { isBehindBalancer } from '../unserved/table.ts';
+import { afterMessages } from './after-messages.ts';
 
 // The commands that set up a connection.
 
@@ -79,10 +80,10 @@ export const ping: ConnectionHandler<'isolation' | 'router', ListedClient> = (
 
 export const echo: ConnectionHandler = (_connection, _services, args) => bulk(byteString(args[1]!));
 
-export const quit: ConnectionHandler<never, ConnectedClient> = (connection) => {
+export const quit = afterMessages((connection) => {
   connection.socket.finish();
   return OK;
-};
+});
 
 /** Cluster clients send ASKING while slots move between nodes. That never happens here, so it has no
  *  effect. */
@@ -98,10 +99,7 @@ export const readwrite: ConnectionHandler = ({ settings }) => {
   return OK;
 };
 
-export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
-  connection,
-  services,
-) => {
+export const reset = afterMessages((connection, services) => {
   const { libraryName, libraryVersion } = connection.settings;
   Object.assign(connection.settings, newSettings(), { libraryName, libraryVersion });
   connection.identity.logIn(null);
@@ -121,7 +119,7 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   connection.transaction.end();
   services.subscriptions.leave(connection);
   return RESET;
-};
+});
 
 export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
   connection,

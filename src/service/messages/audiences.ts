@@ -3,7 +3,7 @@ import { loopStep } from '../../base/long-loops.ts';
 import { bulk, push, type Reply } from '../../base/replies/reply.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
-import { ChannelPattern } from '../../protocol/channel-pattern.ts';
+import { ChannelPattern } from '../../kv/commands/channel-pattern.ts';
 import type { SubscriptionKind } from '../../protocol/deliveries.ts';
 import { type ProtocolVersion, RespWriter } from '../../protocol/resp/reply-writer.ts';
 import type { Subscriber } from './subscriber.ts';
@@ -34,6 +34,8 @@ export interface Distribution {
 export class Audiences {
   /** The channels on which only this node publishes. */
   reserved: ReadonlySet<string> = new Set();
+  /** Called when a channel or pattern has gained or lost a subscriber. */
+  onChange: (kind: SubscriptionKind, name: string) => void = () => {};
   /** No audience is empty. */
   private readonly byKind: Readonly<Record<SubscriptionKind, Map<string, Audience>>> = {
     channel: new Map(),
@@ -54,12 +56,14 @@ export class Audiences {
       this.byKind[kind].set(name, audience);
     }
     audience.subscribers.add(subscriber);
+    this.onChange(kind, name);
   }
 
   delete(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     const subscribers = this.byKind[kind].get(name)?.subscribers;
     subscribers?.delete(subscriber);
     if (subscribers?.size === 0) this.byKind[kind].delete(name);
+    this.onChange(kind, name);
   }
 
   subscribers(): ReadonlySet<Subscriber> {
@@ -80,8 +84,8 @@ export class Audiences {
     return this.byKind[kind].size;
   }
 
-  /** The number of subscribers of a channel, those of patterns not included. */
-  sizeOf(kind: 'channel' | 'shard', name: string): number {
+  /** The number of subscribers of exactly this channel or pattern. */
+  sizeOf(kind: SubscriptionKind, name: string): number {
     return this.byKind[kind].get(name)?.subscribers.size ?? 0;
   }
 

@@ -5,6 +5,7 @@ import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../base/shares.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterDown } from '../../protocol/errors.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { ExpiryWaits, type TimedRead } from './expiry-waits.ts';
 import { catchingUp, noLeader } from './refusals.ts';
 import type { Request } from './request.ts';
 
@@ -14,6 +15,8 @@ interface Batch {
   /** The index that this node must have applied to answer the batch's reads; null until the round is
    *  confirmed. */
   index: Index | null;
+  /** The leader's time when the round was confirmed. */
+  timeMs: number;
   readonly requests: Queue<Request>;
 }
 
@@ -28,12 +31,16 @@ export class LocalReads {
   /** The batches of waiting reads, oldest first. */
   private readonly batches = new Queue<Batch>();
   private readonly stale = new Queue<Request>();
+  private readonly expiring: ExpiryWaits;
+  /** The reads that `expiring` has released. They come before those of `batches`. */
+  private readonly released = new Queue<TimedRead>();
   /** The leader's replies to the waiting reads of level `log` (`answerOnceCaughtUp`). */
   private readonly heldReplies = new WeakMap<Request, Reply>();
 
   constructor(context: ServiceContext, toLog: (request: Request) => void) {
     this.context = context;
     this.toLog = toLog;
+    this.expiring = new ExpiryWaits(context.machine);
   }
 
   /**
@@ -77,7 +84,7 @@ export class LocalReads {
     else {
       const requests = new Queue<Request>();
       requests.push(request);
-      this.batches.push({ round, index: null, requests });
+      this.batches.push({ round, index: null, timeMs: 0, requests });
     }
     return true;
   }
@@ -104,6 +111,7 @@ export class LocalReads {
 
   /** Whether a turn could answer a read. */
   get isReady(): boolean {
+    if (this.released.length > 0) return true;
     const oldest = this.batches.peek();
     if (oldest === undefined) return this.stale.length > 0;
     return oldest.round <= this.context.view.log!.raft.status.reads.confirmed;
@@ -111,29 +119,45 @@ export class LocalReads {
 
   /** Answers the reads that are ready, up to the limits of one turn. */
   run(nowMs: number): void {
-    if (this.stale.length === 0 && this.batches.length === 0) return;
-    this.learnIndexes();
+    const { expiring, released } = this;
+    if (!expiring.isEmpty && released.length === 0) expiring.release(released);
+    if (this.stale.length + this.batches.length + released.length === 0) return;
+    this.learnIndexes(nowMs);
     const { machine, slowLog, turns } = this.context;
-    const timeMs = this.presentMs(nowMs);
+    const presentMs = this.presentMs(nowMs);
     const workMax = machine.work + WORK_PER_TURN;
     let bytes = 0;
     slowLog.begin(false);
-    for (let queue = this.ready(); queue !== null; queue = this.ready()) {
+    for (let queue = this.ready(); queue !== null || released.length > 0; queue = this.ready()) {
       if (bytes >= REPLY_BYTES_PER_TURN || machine.work > workMax) {
         turns.soon();
         return;
       }
-      const request = queue.shift()!;
-      if (request.level === 'log') {
-        request.answer(this.heldReplies.get(request)!);
-        continue;
-      }
-      const mustFollow = this.mustFollowToLog(request);
-      if (!mustFollow && request.connection.postpones?.(request)) continue;
-      const reply = mustFollow ? null : this.evaluate(request, timeMs);
-      if (reply !== null) bytes += roughReplyBytes(reply);
-      this.conclude(request, reply);
+      const again = released.shift();
+      const timeMs = again?.timeMs ?? (queue === this.stale ? 0 : this.batches.at(0).timeMs);
+      bytes += this.serve(again?.request ?? queue!.shift()!, timeMs, presentMs);
     }
+  }
+
+  /** Answers a read, or passes it on. @returns the length of its reply */
+  private serve(request: Request, timeMs: number, presentMs: number): number {
+    const { connection } = request;
+    if (request.level === 'log') request.answer(this.heldReplies.get(request)!);
+    else if (this.expiring.holds(connection)) this.expiring.add({ request, timeMs });
+    else if (this.mustFollowToLog(request)) this.conclude(request, null);
+    else if (!connection.postpones?.(request)) {
+      const reply = this.evaluate(request, presentMs, timeMs);
+      if (reply === null && this.context.machine.lagsBehind(timeMs))
+        this.awaitExpiry({ request, timeMs });
+      else this.conclude(request, reply);
+      return reply === null ? 0 : roughReplyBytes(reply);
+    }
+    return 0;
+  }
+
+  private awaitExpiry(read: TimedRead): void {
+    this.expiring.add(read);
+    this.context.view.log!.hurryExpiry();
   }
 
   /** If an earlier read of the client has gone to the log after all, this one must follow it there to
@@ -147,12 +171,20 @@ export class LocalReads {
     return this.context.view.log!.timeMs(nowMs);
   }
 
-  /** Runs a read on the present state. @returns null if the state can't answer it */
-  evaluate({ level, record }: Request, presentMs: number): Reply | null {
-    const { machine } = this.context;
+  /**
+   * Runs a read on the present state.
+   * @param leaderMs a read of level `index` finds no key that has expired by this time
+   * @returns null if the state can't answer it
+   */
+  evaluate({ level, record }: Request, presentMs: number, leaderMs?: number): Reply | null {
+    const { machine, options, view } = this.context;
     // A postponed read has had its entry, so the log's clock is as recent as it needs.
-    const timeMs = level === 'log' ? machine.clockMs : presentMs;
-    return machine.read(record, timeMs, level === 'stale');
+    if (level === 'log') return machine.read(record, machine.clockMs, false);
+    if (level === 'stale') return machine.read(record, presentMs, true);
+    const timeMs = leaderMs ?? view.log!.leaderTimeMs(options.clock.now());
+    return machine.lagsBehind(timeMs)
+      ? machine.readUnlessLagging(record, timeMs)
+      : machine.read(record, presentMs, false);
   }
 
   /** Answers a read with the result of `evaluate`, or sends it to the log. */
@@ -169,12 +201,15 @@ export class LocalReads {
 
   /** Sets the read index of each confirmed batch, once. If later rounds raised it, a busy node would
    *  never catch up with it. */
-  private learnIndexes(): void {
-    const { confirmed, index } = this.context.view.log!.raft.status.reads;
+  private learnIndexes(nowMs: number): void {
+    const log = this.context.view.log!;
+    const { confirmed, index } = log.raft.status.reads;
     for (let at = 0; at < this.batches.length; at++) {
       const batch = this.batches.at(at);
       if (batch.round > confirmed) return;
-      batch.index ??= index;
+      if (batch.index !== null) continue;
+      batch.index = index;
+      batch.timeMs = log.leaderTimeMs(nowMs);
     }
   }
 
@@ -191,7 +226,7 @@ export class LocalReads {
 
   /** When `expire` has something to do next; Infinity if no read waits. */
   get nextDeadlineMs(): number {
-    const oldest = this.batches.peek()?.requests.peek();
+    const oldest = this.expiring.oldest?.request ?? this.batches.peek()?.requests.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const { options, view } = this.context;
     const sinceMs = Math.max(oldest.arrivedMs, view.progressAtMs);
@@ -201,6 +236,10 @@ export class LocalReads {
   /** Refuses the reads that have waited for too long. */
   expire(nowMs: number): void {
     while (this.nextDeadlineMs <= nowMs) {
+      if (!this.expiring.isEmpty) {
+        this.expiring.takeOldest().answer(this.refusal(true));
+        continue;
+      }
       const { requests, index } = this.batches.peek()!;
       requests.shift()!.answer(this.refusal(index !== null));
       if (requests.length === 0) this.batches.shift();

@@ -16,6 +16,11 @@ import { isCancellation, type Request } from './request.ts';
 const awaitsLateAnswer = ({ connection, index, isRead }: Request): boolean =>
   connection.needsOutcome === true && (!isRead || index < (connection.lastWriteIndex ?? 0));
 
+interface Preface {
+  /** Appends the entries that must precede a record. @returns false if the log has no space for them */
+  appendBefore(record: Uint8Array, nowMs: number): boolean;
+}
+
 /**
  * Appends requests to the log of this leader, and answers each when its entry is applied or
  * replaced.
@@ -35,8 +40,10 @@ export class Proposals {
   private readonly queue = new ProposalQueue();
   private readonly view: ReplicaView;
   private readonly timing: RequestTiming;
+  private readonly preface: Preface | null;
 
-  constructor(view: ReplicaView, timing: RequestTiming) {
+  constructor(view: ReplicaView, timing: RequestTiming, preface: Preface | null = null) {
+    this.preface = preface;
     this.view = view;
     this.timing = timing;
   }
@@ -53,6 +60,10 @@ export class Proposals {
     if (log?.growth.sparesLogFrom(request.record, nowMs) === true && !asksForOutcome(original)) {
       request.answer(deletesOnly());
       return true;
+    }
+    if (log !== null && this.preface?.appendBefore(request.record, nowMs) === false) {
+      this.isLogFull = true;
+      return false;
     }
     const index = log === null ? 'not-leader' : log.propose(request.record, nowMs);
     this.isLogFull = index === 'overloaded';

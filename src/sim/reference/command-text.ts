@@ -80,6 +80,7 @@ export function wordsOf(command: Command): string[] {
     }
     case 'tick':
     case 'statecheck':
+    case 'subscribercounts':
       return ['TICK'];
     case 'timesettled':
       return ['TICK', command.isSettled ? 'SETTLED' : 'UNSETTLED'];

@@ -44,7 +44,6 @@ test('a command whose reply no client could get is refused, and changes nothing'
 test('where the next call returns the others, a command ends early', () => {
   const kv = new TestMachine({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
   for (const name of names) {
-    kv.runWords(['SADD', 'set', megabyteOf(name)]);
     kv.runWords(['XADD', 'stream', `${name}-0`, 'f', megabyteOf(name)]);
   }
   kv.run('XGROUP CREATE stream g 0');
@@ -58,8 +57,6 @@ test('where the next call returns the others, a command ends early', () => {
   assert.equal(entriesIn('XREADGROUP GROUP g c STREAMS stream 0'), 16);
   const [cursor, claimed] = kv.plain('XAUTOCLAIM stream g d 0 0') as [string, unknown[]];
   assert.deepEqual([cursor, claimed.length], ['26-0', 16]);
-  assert.equal(lengthOf(kv.plain('SPOP set 64')), 16);
-  assert.equal(kv.plain('SCARD set'), 48);
 });
 
 test('pending entries with the long name of their consumer are as any elements', () => {

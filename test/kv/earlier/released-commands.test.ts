@@ -54,6 +54,10 @@ const INTERNAL_FIELDS: Readonly<Record<string, object>> = {
   },
   select: { database: 9 },
   timestep: { stepMs: 9 },
+  subscribercounts: {
+    replacesAll: true,
+    counts: [{ key: bytes('cnews'), value: Uint8Array.of(9, 0, 0, 0) }],
+  },
   statecheck: { checked: 9, hashes: [{ key: bytes('n1'), value: bytes('0000000a') }] },
 };
 

@@ -124,3 +124,49 @@ describe('if an ordered session has no room for a reply', () => {
     assert.equal(crowded.run('LPOP jobs', session), '-REPLYTOOLONG');
   });
 });
+
+describe('a reply that is too long for the usual room of ordered sessions', () => {
+  const LONG = 'l'.repeat(50 * KIB);
+
+  function withLongJobs(level: FeatureLevel): Crowded {
+    const crowded = new Crowded(level);
+    for (let i = 0; i < 3; i++) crowded.run(`RPUSH long-jobs ${LONG}`);
+    return crowded;
+  }
+
+  test('is stored in a separate room, and waits if that is full', () => {
+    const crowded = withLongJobs(16);
+    const { gatewayReplyBytes } = crowded.machine;
+    const [first, second, third] = [crowded.session(), crowded.session(), crowded.session()];
+    for (const session of [first, second, first, second])
+      assert.equal(crowded.run('LPOP long-jobs', session), `$${LONG}`);
+    assert.equal(crowded.machine.gatewayReplyBytes, gatewayReplyBytes);
+    assert.equal(crowded.run('LPOP long-jobs', third), '-ONCEFULL');
+    assert.equal(crowded.run('LLEN long-jobs', { ...first, sequence: 2, acknowledged: 1 }), ':1');
+    assert.equal(crowded.run('LPOP long-jobs', third), `$${LONG}`);
+  });
+
+  test('takes the room of a dead gateway after five seconds', () => {
+    const crowded = withLongJobs(16);
+    for (let i = 0; i < 2; i++) crowded.run('LPOP long-jobs', crowded.session());
+    crowded.work(5500);
+    assert.equal(crowded.run('LPOP long-jobs', crowded.session()), `$${LONG}`);
+  });
+
+  test('stays in that room through a snapshot', () => {
+    const crowded = withLongJobs(16);
+    crowded.run('LPOP long-jobs', crowded.session());
+    const { machine } = crowded;
+    const limits = { ...defaultLimits, sessions };
+    const restored = restoreMachine(takeAll(machine.beginSnapshot()), machine.lastApplied, limits);
+    assert.equal(restored.gatewayReplyBytes, machine.gatewayReplyBytes);
+    assert.equal(restored.hash(), machine.hash());
+  });
+
+  test('is dropped below feature level 16', () => {
+    const crowded = withLongJobs(15);
+    const session = crowded.session();
+    assert.equal(crowded.run('LPOP long-jobs', session), `$${LONG}`);
+    assert.equal(crowded.run('LPOP long-jobs', session), '-REPLYTOOLONG');
+  });
+});

@@ -16,7 +16,7 @@ const record = encodeCommandOf('SET', 'key', 'value');
 /** The disks have space for so many of these records. */
 const ROOM = 10;
 
-let machine: { lastApplied: ReturnType<typeof index>; dataBytes: number };
+let machine: { lastApplied: ReturnType<typeof index>; dataBytes: number; clockMs: number };
 let leader: { uncommittedBytes: number };
 /** How many records are committed, but not applied. */
 let waiting: number;
@@ -32,7 +32,7 @@ function encodeCommandOf(...words: readonly string[]): Uint8Array {
 }
 
 beforeEach(() => {
-  machine = { lastApplied: index(1), dataBytes: 0 };
+  machine = { lastApplied: index(1), dataBytes: 0, clockMs: 0 };
   const quorum = new Quorum({ voters, outgoing: [], learners: [] }, n1);
   const raftState = {
     id: n1,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, World } from '../../replica/world.ts';
 
 function cluster(): World {
@@ -66,3 +67,95 @@ for (const [where, publisherAt, subscriberAt] of PLACES) {
     });
   });
 }
+
+describe('PUBLISH in a script', () => {
+  const SCRIPT = "return redis.call(ARGV[1], 'ne' .. ARGV[2], 'text')";
+  const publish = (client: SimClient, rest = 'ws', name = 'PUBLISH') =>
+    client.ask('EVAL', SCRIPT, '0', name, rest);
+
+  it('counts the subscribers that the leader has at that moment', () => {
+    const world = cluster();
+    const leader = world.leader!;
+    const publisher = world.client(world.followers[0]!);
+    assert.equal(publish(publisher), ':0');
+    const subscriber = subscribed(world, leader, 'SUBSCRIBE', 'news', `ne${'w'.repeat(100)}`);
+    assert.equal(publish(publisher), ':1');
+    assert.equal(publish(publisher, 'w'.repeat(100)), ':1');
+    subscribed(world, leader, 'PSUBSCRIBE', 'n?w*', 'old*');
+    assert.deepEqual(
+      [publish(publisher), publish(publisher, 'w'), publish(publisher, 'x')],
+      [':2', ':1', ':0'],
+    );
+    assert.equal(publish(publisher, 'ws', 'SPUBLISH'), ':0');
+    subscribed(world, leader, 'SSUBSCRIBE', 'news');
+    assert.equal(publish(publisher, 'ws', 'SPUBLISH'), ':1');
+    subscriber.ask('UNSUBSCRIBE', 'news');
+    assert.equal(exec(publisher, "EVAL return(redis.call('PUBLISH','news','a')) 0"), '[:1]');
+  });
+
+  it('stores the same count on all nodes, also on one that loads a snapshot', {
+    skip: slow,
+  }, () => {
+    const world = cluster();
+    const [leader, follower] = [world.leader!, world.followers[0]!];
+    const channels = Array.from({ length: 500 }, (_, i) => `channel ${i}`);
+    subscribed(world, leader, 'SUBSCRIBE', ...channels, 'news');
+    const client = world.client(leader);
+    publish(client);
+    world.kill(follower);
+    for (let i = 0; i < 200; i++) client.ask('SET', 'filler', 'x'.repeat(4000));
+    world.start(follower);
+    world.run(2000);
+    assert.ok(follower.machine.hasSubscriberCounts);
+    client.ask('EVAL', "redis.call('SET', 'n', redis.call('PUBLISH', 'news', 'a'))", '0');
+    world.run(200);
+    assert.equal(client.ask('GET', 'n'), '$1');
+    assert.equal(follower.machine.hash(), leader.machine.hash());
+  });
+
+  it("doesn't count the subscribers of the previous leader", () => {
+    const world = cluster();
+    subscribed(world, world.leader!, 'SUBSCRIBE', 'news');
+    assert.equal(publish(world.client(world.leader!)), ':1');
+    world.kill(world.leader!);
+    assert.equal(publish(world.client(world.elect())), ':0');
+  });
+
+  it('counts for a user while the default user is turned off', () => {
+    const world = cluster();
+    const [publisher, subscriber] = [world.client(world.leader!), world.client(world.leader!)];
+    publisher.ask('ACL', 'SETUSER', 'app', 'on', 'nopass', '+@all', '~*', '&*');
+    for (const client of [publisher, subscriber]) client.ask('AUTH', 'app', 'any');
+    assert.equal(publisher.ask('ACL', 'SETUSER', 'default', 'off'), '+OK');
+    subscriber.ask('SUBSCRIBE', 'news');
+    assert.equal(publish(publisher), ':1');
+  });
+
+  it('costs an entry only if subscriptions have changed since the last script', () => {
+    const world = cluster();
+    const { machine } = world.leader!;
+    const client = world.client(world.leader!);
+    const entriesOf = (action: () => void) => {
+      const before = machine.lastApplied;
+      action();
+      return machine.lastApplied - before;
+    };
+    assert.equal(
+      entriesOf(() => publish(client)),
+      1,
+    );
+    for (const channel of ['a', 'b']) subscribed(world, world.leader!, 'SUBSCRIBE', channel);
+    assert.equal(
+      entriesOf(() => client.ask('SET', 'k', 'v')),
+      1,
+    );
+    assert.equal(
+      entriesOf(() => publish(client)),
+      2,
+    );
+    assert.equal(
+      entriesOf(() => publish(client)),
+      1,
+    );
+  });
+});

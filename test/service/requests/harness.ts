@@ -104,6 +104,8 @@ export class RequestHarness {
     log: {
       now: () => this.nowMs,
       timeMs: () => this.nowMs,
+      leaderTimeMs: () => this.nowMs,
+      hurryExpiry() {},
       growth: { lackSpaceFor: (): number[] => [], sparesLogFrom: (): boolean => false },
       raft: { status: this.status, beginRead: () => this.round },
       propose: (record: Uint8Array) => this.append(record),

@@ -41,6 +41,6 @@ export const timeStep = defineOperation({
   },
 });
 
-/** Whether this is the code of one of these operations. No user sends them, so no permissions apply. */
+/** Whether this is the code of one of these operations. */
 export const isTimeOperation = (opcode: number): boolean =>
   opcode === timeSettled.opcode || opcode === timeStep.opcode;

@@ -1,8 +1,8 @@
-import { byteString } from '../../../base/bytes/bytes.ts';
+import { byteString, readU32 } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { integer } from '../../../base/replies/reply.ts';
+import { integer, OK } from '../../../base/replies/reply.ts';
 import { NO_KEYS } from '../command-info.ts';
-import { defineAlias, defineCommand } from '../definition.ts';
+import { defineAlias, defineCommand, defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { tooLong } from '../errors.ts';
 
@@ -28,18 +28,18 @@ export const publish = defineCommand({
   exits: [],
   access: { channels: [1, 2] },
   complexity: 'O(N+M) where N is the number of subscribers and M the number of patterns.',
-  remark:
-    'Returns the number of receivers at the leader; 0 in a script. ' +
-    'Messages arrive in the order of the log.',
+  remark: 'Returns the number of receivers at the leader. Messages arrive in the order of the log.',
   featureLevel: 3,
   opcode: 120,
   encoding: fields({ isSharded: 'flag', channel: 'bytes', message: 'rest' }),
   parse: (args, limits) => parsePublish(args, limits, false),
   apply(state, { isSharded, channel, message }) {
     state.spendOnBytes(message.length);
-    state.events.sendMessage(byteString(channel), byteString(message), isSharded);
-    // The reply must be the same on all nodes, but their numbers of subscribers differ.
-    return integer(0);
+    const name = byteString(channel);
+    state.events.sendMessage(name, byteString(message), isSharded);
+    // Outside a script, the nodes add their subscribers to the reply (service/messages/receivers.ts).
+    if (!state.entry.runsScript) return integer(0);
+    return integer(state.cluster.parts.subscribers.receiversOf(name, isSharded, state.work));
   },
 });
 
@@ -50,4 +50,21 @@ export const spublish = defineAlias(publish, {
   examples: ['spublish news hello'],
   remark: '',
   parse: (args, limits) => parsePublish(args, limits, true),
+});
+
+/** Updates `SubscriberCounts`. Only the leader appends it. Each pair is an `audienceName` and a u32. */
+export const subscriberCounts = defineOperation({
+  name: 'subscribercounts',
+  examples: [],
+  featureLevel: 16,
+  opcode: 104,
+  encoding: fields({ replacesAll: 'flag', counts: 'pairs' }),
+  apply(state, { replacesAll, counts }) {
+    const { subscribers } = state.cluster.parts;
+    state.work.mustFinish();
+    state.work.spendOnThisNode(counts.length);
+    if (replacesAll) subscribers.clear();
+    for (const { key, value } of counts) subscribers.set(byteString(key), readU32(value, 0));
+    return OK;
+  },
 });

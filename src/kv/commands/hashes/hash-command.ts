@@ -25,8 +25,8 @@ export const store = (state: CommandContext, key: Uint8Array, hash: Fields): voi
   state.saveCollection(key, ValueType.Hash, hash);
 
 /** Whether a field has expired. As in Redis, only HLEN still counts such a field until it is removed. */
-export const isDue = (state: CommandContext, { expiresAtMs }: Element): boolean =>
-  expiresAtMs !== NO_EXPIRY && expiresAtMs <= state.clockMs;
+export const isDue = (state: CommandContext, field: Element): boolean =>
+  field.expiresAtMs !== NO_EXPIRY && state.keyspace.isDue(field);
 
 /** The field, if it exists. Valid until the next call of any method of the hash. */
 export function fieldOf(

@@ -212,10 +212,13 @@ export const spop = defineCommand({
   },
 });
 
-/** Moves random members to a reply. If that gets too long, the next call returns the others. */
+const endsEarly = ({ entry, rules }: CommandContext, popped: ReplyList): boolean =>
+  !rules.wholeSetPops && entry.isPageFull(popped.bytes);
+
+/** Moves random members to a reply. */
 function popEach(state: CommandContext, set: Members, count: number, popped: ReplyList): void {
   const random = state.entry.random();
-  while (popped.length < count && !state.entry.isPageFull(popped.bytes)) {
+  while (popped.length < count && !endsEarly(state, popped)) {
     const member = set.at(random.below(set.count));
     popped.addName(member);
     set.delete(member.nameBytes);
@@ -226,7 +229,7 @@ function popEach(state: CommandContext, set: Members, count: number, popped: Rep
 function popInOnePass(state: CommandContext, set: Members, count: number, popped: ReplyList): void {
   const random = state.entry.random();
   const isPopped = new Uint8Array(set.count);
-  while (popped.length < count && !state.entry.isPageFull(popped.bytes)) {
+  while (popped.length < count && !endsEarly(state, popped)) {
     const rank = count === set.count ? popped.length : random.below(set.count);
     state.work.measure(DRAW_UNITS);
     if (isPopped[rank] === 1) continue;

@@ -271,8 +271,8 @@ export class RunHistory extends Observer {
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
     const words = withDatabase(databaseIn(record), wordsWithSession(command, session));
     const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
-    const isAboutTime = command.kind === 'timesettled' || command.kind === 'timestep';
-    const user = isAboutTime ? null : (userOf(record, ENTRY_HEADER_BYTES) ?? UNCHANGED_DEFAULT);
+    const hasNoUser = ['timesettled', 'timestep', 'subscribercounts'].includes(command.kind);
+    const user = hasNoUser ? null : (userOf(record, ENTRY_HEADER_BYTES) ?? UNCHANGED_DEFAULT);
     this.expected = this.reference.apply(words, timeMs, index, user);
     this.commandRunsAgain = words[0] === 'ONCE' && !this.reference.hasRunOnce;
     return this.knownCommand(words);

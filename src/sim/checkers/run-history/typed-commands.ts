@@ -90,7 +90,9 @@ export class TypedCommands {
   /** Identifies a command for the checkers: by its words if the reference machine implements it, and
    *  otherwise by its name and encoding. */
   wordsOf(command: Command): readonly string[] {
-    if (['tick', 'statecheck', 'timesettled', 'timestep'].includes(command.kind))
+    if (
+      ['tick', 'statecheck', 'timesettled', 'timestep', 'subscribercounts'].includes(command.kind)
+    )
       return wordsOf(command);
     const encoding = encodingOf(command);
     const words = MODELLED.has(command.kind) ? modelWords(command) : null;

@@ -1,4 +1,4 @@
-import { Glob } from '../kv/commands/glob.ts';
+import { Glob } from './glob.ts';
 
 /**
  * The most comparisons that matching a pattern may take, for each byte of the pattern and the channel.
