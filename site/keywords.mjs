@@ -193,7 +193,8 @@ export const KEYWORDS = {
   },
   'operating/versions': {
     'feature-levels': 'check, show or print the version',
-    compatibility: 'breaking changes, downgrade, older release, stable API, mixed or different versions',
+    compatibility:
+      'breaking changes, downgrade, older release, stable API, mixed or different versions',
   },
   'reference/errors': {
     'closed-connections': 'broken pipe, socket hang up, idle timeout',

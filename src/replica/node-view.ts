@@ -5,6 +5,7 @@ import type { Announced } from '../protocol/announced.ts';
 import type { Member, NodeAddress } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Role } from '../raft/trace.ts';
+import { SILENT_AFTER_MS } from './member-readings.ts';
 import type { NodeStats } from './reports/node-stats.ts';
 import type { ElectionCounts } from './reports/operator-log.ts';
 

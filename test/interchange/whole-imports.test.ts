@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { slow } from '../amount.ts';
-import { backupOf, backupOfMachine } from '../backup/backup-file.ts';
+import { backupOfMachine } from '../backup/backup-file.ts';
 import { runDkvs } from '../cli/run-dkvs.ts';
 import { newKv } from '../cli/test-machine-server.ts';
 import { dryRun, importInto } from './importing.ts';

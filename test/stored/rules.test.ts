@@ -52,7 +52,11 @@ describe('the stored data shows if a release loses its rule', { skip: slow }, ()
       it(name, async () => {
         const advice = `add a witness to making/witnesses.ts, and run: npm run fixtures -- ${version}`;
         usual ??= await replayed(version);
-        assert.notDeepEqual(await without(rule, level, later, () => replayed(version)), usual, advice);
+        assert.notDeepEqual(
+          await without(rule, level, later, () => replayed(version)),
+          usual,
+          advice,
+        );
       });
     }
   }

@@ -116,7 +116,7 @@ describe("in Production's layout, with the URL of the local gateway", () => {
     for (const [i, name] of cluster.names.entries()) {
       await cluster.kill(name);
       assert.equal(await db.increment('count'), i + 1);
-      assert.equal((await changes.next()).value.value, `${i + 1}`);
+      assert.equal((await changes.next()).value?.value, `${i + 1}`);
       const { out } = await runDkvs(['status', '--connect', url('admin')]);
       assert.match(out, new RegExp(`^${name} .* unreachable`, 'm'));
       await cluster.start(name);

@@ -35,7 +35,10 @@ async function assertQueues({ addresses }: Cluster): Promise<void> {
     assert.equal((await queue.get('failed'))?.error, 'no luck');
     assert.equal(await queue.retry('failed'), true);
     // The lease of the running job ends now, whatever the date is.
-    assert.equal(await db.call('ZADD', `${round}:mails:queue:running`, 'XX', 'CH', 1, 'running'), 1);
+    assert.equal(
+      await db.call('ZADD', `${round}:mails:queue:running`, 'XX', 'CH', 1, 'running'),
+      1,
+    );
     const done: string[] = [];
     const worker = queue.work((payload) => void done.push(payload), { onProblem: () => {} });
     await until(

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { READING_FEEDS } from '../../../src/kv/access/permission-history.ts';
 import { findCommand } from '../../../src/protocol/commands/command-table.ts';
@@ -43,7 +42,7 @@ describe('CHANGES from before the user could read the feed', () => {
   } as const;
   for (const [who, [rules, before, grant, databases]] of Object.entries(cases)) {
     it(`shows nothing to ${who}, also after a restart`, () => {
-      const { world, leader, run } = started('~a:*', { level: FEATURE_LEVEL });
+      const { world, leader, run } = started('~a:*');
       run(`ACL SETUSER eve on nopass allkeys ${rules}`, `ACL ${before}`, ...SECRET);
       const { revision } = leader.machine;
       run(`ACL ${grant}`, 'SET key public');
