@@ -1,14 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 
-import { Client, type ClientOptions } from '../client/client.ts';
-import { checkNoSurplus } from '../client/context/argument-counts.ts';
+import { checkNoSurplus } from '../client/checks/argument-counts.ts';
 import {
   checkedOptions,
   flag,
   type OptionRules,
   type Rule,
-} from '../client/context/option-check.ts';
+} from '../client/checks/option-check.ts';
+import { Client, type ClientOptions } from '../client/client.ts';
 import { UsageError } from '../client/errors.ts';
 import { checkedDeadline, checkedLevel } from '../client/requests/checks.ts';
 import { shown } from '../client/shown.ts';

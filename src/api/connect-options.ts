@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import type { Address } from '../client/address.ts';
-import { type ClusterTarget, databaseNumber, securityOfUrl } from '../client/cluster-url.ts';
-import { textOf } from '../client/context/arguments.ts';
+import { textOf } from '../client/checks/arguments.ts';
 import {
   anyValue,
   checkedOptions,
   duration,
   type OptionRules,
   type Rule,
-} from '../client/context/option-check.ts';
+} from '../client/checks/option-check.ts';
+import { type ClusterTarget, databaseNumber, securityOfUrl } from '../client/cluster-url.ts';
 import { UsageError } from '../client/errors.ts';
 import { checkedLevel } from '../client/requests/checks.ts';
 import { shown } from '../client/shown.ts';

@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 
+import { checkNoSurplus } from '../client/checks/argument-counts.ts';
+import { checkedOptions } from '../client/checks/option-check.ts';
 import { Client } from '../client/client.ts';
 import { type ClusterTarget, databaseNumber, parseTarget } from '../client/cluster-url.ts';
-import { checkNoSurplus } from '../client/context/argument-counts.ts';
 import type { DatabaseHost } from '../client/context/caller.ts';
-import { checkedOptions } from '../client/context/option-check.ts';
 import { clientOptions, Database } from '../client/database/database.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
@@ -19,6 +19,7 @@ import type { ReadLevel } from '../protocol/read-level.ts';
 import { checkNodes, DATABASE_OPTIONS as OPTIONS, securityFrom } from './connect-options.ts';
 
 export { type Change, type ChangeEvent, TooOldError } from '../client/changes.ts';
+export type { Plain } from '../client/checks/arguments.ts';
 export type { CommandOptions } from '../client/client.ts';
 export type { CollectionOptions } from '../client/collections/collection.ts';
 export type { Hash, HashInTransaction } from '../client/collections/hash.ts';
@@ -30,7 +31,6 @@ export type {
   SortedSet,
   SortedSetInTransaction,
 } from '../client/collections/sorted-set.ts';
-export type { Plain } from '../client/context/arguments.ts';
 export type { HostSignal } from '../client/context/caller.ts';
 export type { PlainReply } from '../client/context/plain-reply.ts';
 export type { Schema, StandardSchema } from '../client/context/schema.ts';

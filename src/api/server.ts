@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { checkNoSurplus, limitArguments } from '../client/context/argument-counts.ts';
-import { pairsOf, textOf } from '../client/context/arguments.ts';
+import { checkNoSurplus, limitArguments } from '../client/checks/argument-counts.ts';
+import { pairsOf, textOf } from '../client/checks/arguments.ts';
 import {
   anyValue,
   checkedOptions,
@@ -14,7 +14,7 @@ import {
   listener,
   type OptionRules,
   orNull,
-} from '../client/context/option-check.ts';
+} from '../client/checks/option-check.ts';
 import type { Database } from '../client/database/database.ts';
 import { type Duration, msOf, msOrZeroOf } from '../client/duration.ts';
 import { UsageError, type WriteOutcome } from '../client/errors.ts';

@@ -3,14 +3,9 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { ANY, checkNoSurplus, limitArguments } from '../client/checks/argument-counts.ts';
+import { anyValue, checkedOptions, flag, type OptionRules } from '../client/checks/option-check.ts';
 import { integerOf } from '../client/collections/collection.ts';
-import { ANY, checkNoSurplus, limitArguments } from '../client/context/argument-counts.ts';
-import {
-  anyValue,
-  checkedOptions,
-  flag,
-  type OptionRules,
-} from '../client/context/option-check.ts';
 import { reports } from '../nodejs/client-reports.ts';
 import { installNodeNative } from '../nodejs/native.ts';
 import { LoopTurns } from '../nodejs/time/loop-turns.ts';

@@ -1,5 +1,5 @@
 import { assert } from './assert.ts';
-import { type FeatureLevel, LEVEL_WITH } from './log/feature-level.ts';
+import type { FeatureLevel } from './log/feature-level.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -25,8 +25,6 @@ export interface CommandLimits {
   /** The feature level of the cluster, for the commands of a script, which all nodes parse. Absent: that
    *  of this build. */
   readonly level?: FeatureLevel;
-  /** Without `level`: the feature level whose limits on transactions apply, if it isn't this build's. */
-  readonly countsLevel?: FeatureLevel;
 }
 
 /** The limits on the sessions of clients (kv/sessions/). They are part of the state machine: a node with
@@ -56,16 +54,8 @@ export type StateLimits = Pick<
   'entryWorkMax' | 'historyBytesMax' | 'replyBytesMax' | 'sessions'
 >;
 
-/** The limits that were lower before feature level 8 (`limitsAt`). */
-export type EarlierLimits = Pick<
-  Limits,
-  'argumentsMax' | 'commandKeysMax' | 'entryBytesMax' | 'valueBytesMax'
->;
-
 /** All limits of a node. Everything that can grow has one. Sizes are in bytes, times in ms. */
 export interface Limits extends CommandLimits {
-  /** The lower limits that a build below feature level 8 has with the same flags. */
-  readonly earlier: EarlierLimits;
   /** The entries in one AppendEntries message. A longer entry is sent alone. */
   readonly appendEntriesBytesMax: number;
   /** The entries in one AppendEntries message if they come from disk, because decoding them delays other
@@ -175,12 +165,6 @@ export const defaultLimits: Limits = {
   valueBytesMax: 4 * MIB,
   entryBytesMax: 12 * MIB,
   commandKeysMax: 131_072,
-  earlier: {
-    valueBytesMax: 1 * MIB,
-    entryBytesMax: 3 * MIB,
-    commandKeysMax: 1024,
-    argumentsMax: 65_536,
-  },
   allowFlushall: false,
   flushableDatabases: 0,
   appendEntriesBytesMax: 512 * KIB,
@@ -236,43 +220,6 @@ export const defaultLimits: Limits = {
   peerFrameBytesMax: 16 * MIB,
   peerOutputBytesMax: 32 * MIB,
 };
-
-/** The counts that feature level 12 raises. kv/rules.ts has the counts of transactions. */
-export const LOWER_COUNTS = { commandKeysMax: 65_536, argumentsMax: 262_144 } as const;
-
-/**
- * The limits that apply in a cluster of this feature level.
- *
- * A released build closes the connection at an entry above its own limit, so it must never get one. Below
- * level 8, `Raft.propose` therefore appends only entries of the earlier size. A longer entry always comes
- * after the entry that raises the level, and a node whose log has that entry talks to no older build.
- * Frames are as long as their entries need. Batches may be longer at any level, because no build checks
- * their length when it reads its log.
- */
-export function limitsAt(limits: Limits, level: FeatureLevel): Limits {
-  if (level >= LEVEL_WITH.higherCounts) return limits;
-  const withLowerCounts = {
-    ...limits,
-    commandKeysMax: Math.min(limits.commandKeysMax, LOWER_COUNTS.commandKeysMax),
-    argumentsMax: Math.min(limits.argumentsMax, LOWER_COUNTS.argumentsMax),
-    countsLevel: LEVEL_WITH.higherCounts - 1,
-  };
-  if (level >= LEVEL_WITH.largerCommands) return withLowerCounts;
-  const lower = (name: keyof EarlierLimits) => Math.min(limits[name], limits.earlier[name]);
-  return {
-    ...withLowerCounts,
-    valueBytesMax: lower('valueBytesMax'),
-    entryBytesMax: entryBytesMaxAt(limits, level),
-    commandKeysMax: lower('commandKeysMax'),
-    argumentsMax: lower('argumentsMax'),
-  };
-}
-
-/** The longest entry that is allowed at a feature level. Unlike `limitsAt`, it allocates no object. */
-export const entryBytesMaxAt = ({ earlier, entryBytesMax }: Limits, level: FeatureLevel): number =>
-  level >= LEVEL_WITH.largerCommands
-    ? entryBytesMax
-    : Math.min(entryBytesMax, earlier.entryBytesMax);
 
 /** Checks that the limits are consistent. @throws AssertionError, which names the violated relation */
 export function checkLimits(limits: Limits): void {

@@ -17,16 +17,16 @@ import {
   type PositionOrigin,
   replyOf,
 } from './changes.ts';
-import { ANY, limitArguments } from './context/argument-counts.ts';
-import { argumentOf, listOf } from './context/arguments.ts';
+import { ANY, limitArguments } from './checks/argument-counts.ts';
+import { argumentOf, listOf } from './checks/arguments.ts';
 import {
   CHANGES_OPTIONS,
   COMMAND_OPTIONS,
   commandOf,
   STALE_OPTIONS,
   TRANSACTION_OPTIONS,
-} from './context/command-checks.ts';
-import { checkedOptions } from './context/option-check.ts';
+} from './checks/command-checks.ts';
+import { checkedOptions } from './checks/option-check.ts';
 import { ReplyError, UnavailableError, UsageError } from './errors.ts';
 import { Line } from './nodes/line.ts';
 import { Nodes } from './nodes/nodes.ts';

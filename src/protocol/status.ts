@@ -238,18 +238,18 @@ export interface FollowerStatus {
 
 /** A gateway, as it describes itself. That needs no login, so only `ip` is verified. */
 export interface GatewayStatus {
-  /** The same at all nodes, and new at each start. For a gateway of 0.14, its `ip`. */
+  /** The same at all nodes, and new at each start. */
   readonly id: string;
-  /** The name of its machine. For a gateway of 0.14, its `ip`. */
+  /** The name of its machine. */
   readonly host: string;
   /** The address from which it connects. */
   readonly ip: string;
-  /** Where its programs connect; null for a gateway of 0.14. */
-  readonly listen: string | null;
+  /** Where its programs connect. */
+  readonly listen: string;
   /** The version of DKVS that it runs. */
   readonly version: string;
-  /** The number of its clients; null for a gateway of 0.14. */
-  readonly clients: number | null;
+  /** The number of its clients. */
+  readonly clients: number;
 }
 
 export interface LongCommand {

@@ -37,8 +37,8 @@ export interface ServeSettings extends PeerSecrets {
   /** Where to listen for browsers and monitoring; null: nowhere. */
   readonly http: Address | null;
   /**
-   * The user that an unprotected cluster gets, as whom this node also joins or leaves; null: no password was
-   * given.
+   * The user that an unprotected cluster gets, as whom this node also joins or leaves; null: no password
+   * was given.
    */
   readonly administrator: Administrator | null;
   /** Where the secrets were read from; absent: not from files. */

@@ -49,7 +49,7 @@ export class FakeNode {
   roundTripMs = 0;
   /** To connect; 2 with TLS. */
   handshakes = 1;
-  /** What it answers to the first thing that a connection says. */
+  /** What it answers to CLIENT and HELLO, with which a connection begins. */
   greeting = '+OK\r\n';
   /** The port of the leader that it names; null: it has none; undefined: it doesn't know CLUSTER. */
   leader: number | null | undefined;
@@ -232,7 +232,7 @@ export class FakeStream implements Stream {
 
   private answer(args: readonly string[]): void {
     const node = this.node!;
-    const isGreeting = args[0] === 'CLIENT';
+    const isGreeting = args[0] === 'CLIENT' || args[0] === 'HELLO';
     // A node answers these at once, whatever it makes others wait for.
     const delayMs = isGreeting || args[0] === 'STATUS' || args[0] === 'CLUSTER' ? 1 : node.delayMs;
     const answerAt = this.cluster.now() + node.roundTripMs + delayMs;

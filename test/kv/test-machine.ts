@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { byteString } from '../../src/base/bytes/bytes.ts';
-import { defaultLimits, type Limits, limitsAt } from '../../src/base/limits.ts';
+import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import { unpack } from '../../src/base/replies/packed-reply.ts';
 import type { Reply } from '../../src/base/replies/reply.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import { bytes, entryAt } from './commands.ts';
+import { limitsAt } from './earlier/limits.ts';
 
 /** A state machine that runs commands written as text, with single spaces between words. */
 export class TestMachine {

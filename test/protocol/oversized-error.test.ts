@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultLimits, limitsAt } from '../../src/base/limits.ts';
+import { defaultLimits } from '../../src/base/limits.ts';
 import { oversizedError } from '../../src/protocol/resp/oversized-error.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import { slow } from '../amount.ts';
+import { limitsAt } from '../kv/earlier/limits.ts';
 import { bytes, pullAll, request } from './chunks.ts';
 
 /** The lower limits of feature level 7 keep the requests of this test short. */

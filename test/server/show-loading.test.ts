@@ -73,13 +73,6 @@ test('a loading node opens its port late, and shows its progress to all but Redi
     assert.equal(whyNoLeader(reports), 'No node serves yet.');
   }
 
-  // The greetings of earlier libraries stay incomplete, so that those try another node.
-  for (const more of [[], ['CLUSTER MYID', 'ONCE OPEN']]) {
-    const earlier = dial({ port, host, signal: AbortSignal.timeout(10_000) });
-    earlier.write(['CLIENT CAPA redirect', ...more, ''].join('\r\n'));
-    assert.equal((await text(earlier)).split('TRYAGAIN').length - 1, more.length);
-  }
-
   const socket = dial(port, host);
   socket.write('PING\r\nAUTH a b\r\n*2\r\n$3\r\nGET\r\n$1\r\nk\r\n');
   const [replies] = await once(socket, 'data');

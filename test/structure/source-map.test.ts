@@ -13,8 +13,8 @@ describe('src/README.md', () => {
       .filter((entry) => entry.isDirectory())
       .map(({ name }) => `${parent}${name}/`);
 
-  it('has a row for each folder of src/, service/, base/ and nodejs/, and for no other', () => {
-    const folders = ['', 'service/', 'base/', 'nodejs/'].flatMap(foldersIn);
+  it('has a row for each folder of src/, replica/, service/, base/ and nodejs/, and for no other', () => {
+    const folders = ['', 'replica/', 'service/', 'base/', 'nodejs/'].flatMap(foldersIn);
     assert.deepEqual(listed.toSorted(), folders.sort());
   });
 });

@@ -32,43 +32,14 @@ export const OLDEST_LIVE_VERSION = '0.16';
 export const LEVEL_WITH = {
   /** Entries carry the leader's time, so keys can expire. */
   logTime: 2,
-  /** A command in a session takes effect once. */
-  sessions: 2,
-  /** The commands TRANSACTION, GETREV and KEYREV exist. */
-  transactions: 2,
   /** The state has a history of changes, for CHANGES. */
   changeFeed: 3,
   /** EVAL runs scripts, in the first edition of the Lua interpreter. */
   scripts: 3,
-  /** Configurations have voters and learners, so members can change. */
-  memberChanges: 4,
   /** The cluster has users with permissions. */
   users: 5,
-  /** Reads can be confirmed by a majority without a log entry. */
-  readIndex: 6,
   /** Keys can hold hashes, sets, sorted sets, lists and streams. */
   collections: 7,
-  /** Nodes compare the hashes of their states. */
-  stateChecks: 7,
-  /** A follower forwards writes in a session of its own. */
-  followerSessions: 7,
-  /** The ACL categories `connection` and `dangerous` contain the same commands as in Redis. */
-  completeAclCategories: 7,
-  /** An entry says how large the data may become. */
-  dataCeiling: 8,
-  /** Values and entries may be larger, and a command may have more keys and arguments
-   *  (base/limits.ts). */
-  largerCommands: 8,
-  /** A candidate can win an election that takes longer than its timeout. */
-  slowElections: 8,
-  /** The id of a session can say that it is a follower's (kv/sessions/follower-sessions.ts). */
-  followerSessionIds: 9,
-  /** Members tell each other that a long message or command makes progress. */
-  progressReports: 9,
-  /** A leader answers several pending requests of one follower for a read index. */
-  overlappingReads: 9,
-  /** ONCE WAIT waits for an element without taking it. */
-  waitsWithoutTaking: 9,
   /** A step of the log's time doesn't shorten the TTLs that were granted while it was unsettled. */
   unsettledTime: 9,
   /** A state whose time was reset by a restore refuses the sessions from before it. */
@@ -77,18 +48,8 @@ export const LEVEL_WITH = {
   databases: 9,
   /** SCAN has the option SORTED. */
   sortedScans: 10,
-  /** A user can be limited to some databases, with rules such as `+select|1`. */
-  databaseRules: 10,
-  /** Clients are told the addresses of `--announce`. */
-  announcedAddresses: 10,
-  /** Members report what their connections deliver, and a follower measures its links for a leader. */
-  rateTrials: 11,
   /** An entry can carry the limit of the members' memory, which acts like `maxmemory`. */
   memoryLimit: 11,
-  /** A leader counts the receivers of a PUBLISH in a follower's session. */
-  publishInSessions: 12,
-  /** A command may have more keys and arguments, and a transaction more commands and watched keys. */
-  higherCounts: 12,
   /** SET has the option LEASE, with which locks work on a full cluster. */
   leaseWrites: 12,
   /** A session can demand that its commands are applied in order (kv/sessions/session-id.ts). */

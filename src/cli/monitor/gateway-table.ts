@@ -15,7 +15,7 @@ export function gatewayTable(io: Io, reports: readonly MemberReport[]): readonly
   if (byId.size === 0) return [];
   const rows = [...byId.values()]
     .map(({ gateway: { clients, host, ip, listen, version }, nodes }) => [
-      ...[host, ip, listen ?? '-', version],
+      ...[host, ip, listen, version],
       ...[clients, nodes].map(cell),
     ])
     .sort((a, b) => a.join(' ').localeCompare(b.join(' '), 'en', { numeric: true }));

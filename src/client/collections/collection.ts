@@ -1,9 +1,9 @@
-import { textKeyOf } from '../context/arguments.ts';
+import { textKeyOf } from '../checks/arguments.ts';
+import type { OptionRules } from '../checks/option-check.ts';
+import { checkedOptions } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
 import { storedText } from '../context/codec.ts';
 import { JsonValues } from '../context/json-values.ts';
-import type { OptionRules } from '../context/option-check.ts';
-import { checkedOptions } from '../context/option-check.ts';
 import { plainReply } from '../context/plain-reply.ts';
 import { type Schema, schemaOf } from '../context/schema.ts';
 import { ReplyError, UsageError } from '../errors.ts';

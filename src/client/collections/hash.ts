@@ -1,5 +1,5 @@
-import { ANY, limitArguments } from '../context/argument-counts.ts';
-import { listOf, type Pairs, pairsOf, textOf } from '../context/arguments.ts';
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { listOf, type Pairs, pairsOf, textOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { amountOf, sumIn } from '../context/exact-numbers.ts';
 import type { JsonValues, Write } from '../context/json-values.ts';

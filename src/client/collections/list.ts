@@ -1,4 +1,4 @@
-import { ANY, limitArguments } from '../context/argument-counts.ts';
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
 import { bytesIn, type Caller } from '../context/caller.ts';
 import type { JsonValues, Write } from '../context/json-values.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';

@@ -1,5 +1,5 @@
-import { ANY, limitArguments } from '../context/argument-counts.ts';
-import { textOf } from '../context/arguments.ts';
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { textOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';

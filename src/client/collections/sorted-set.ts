@@ -1,8 +1,8 @@
-import { ANY, limitArguments } from '../context/argument-counts.ts';
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import type { OptionRules, Rule } from '../checks/option-check.ts';
+import { checkedOptions } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
-import type { OptionRules, Rule } from '../context/option-check.ts';
-import { checkedOptions } from '../context/option-check.ts';
 import { UsageError } from '../errors.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { Collection, integerOf, numberOf } from './collection.ts';

@@ -1,9 +1,9 @@
 import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { utf8Decode, utf8Encode } from '../../base/bytes/utf8.ts';
+import { argumentOf, type Plain } from '../checks/arguments.ts';
 import { UsageError, withKey } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { textOf } from '../requests/keys.ts';
-import { argumentOf, type Plain } from './arguments.ts';
 
 /* Bytes become text only if they are UTF-8. Otherwise the program would get other data than is stored,
  * and might write that back. */

@@ -1,11 +1,11 @@
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { type Change, type ChangesOptions, type PositionOrigin, replyOf } from '../changes.ts';
-import { limitArguments } from '../context/argument-counts.ts';
-import { argumentOf } from '../context/arguments.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { argumentOf } from '../checks/arguments.ts';
+import { CHANGES_OPTIONS } from '../checks/command-checks.ts';
+import { checkedOptions } from '../checks/option-check.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { CHANGES_OPTIONS } from '../context/command-checks.ts';
-import { checkedOptions } from '../context/option-check.ts';
 import type { Argument } from '../requests/argument.ts';
 
 /** The options of `db.changes` and `map.changes`. */

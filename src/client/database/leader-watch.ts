@@ -1,7 +1,7 @@
-import { limitArguments } from '../context/argument-counts.ts';
-import { textKeyOf } from '../context/arguments.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { textKeyOf } from '../checks/arguments.ts';
+import { checkedOptions, listener, type OptionRules } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
-import { checkedOptions, listener, type OptionRules } from '../context/option-check.ts';
 import { type Leader, leaderIn } from '../lock/leader.ts';
 import { Mirror } from './mirror.ts';
 

@@ -1,11 +1,11 @@
 import { native } from '../../base/bytes/native.ts';
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { type Change, type PositionOrigin, TooOldError } from '../changes.ts';
-import { limitArguments } from '../context/argument-counts.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { checkedOptions, listener, type OptionRules } from '../checks/option-check.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
 import { keyText, storedText } from '../context/codec.ts';
-import { checkedOptions, listener, type OptionRules } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { UnavailableError } from '../errors.ts';
 import { copyKey, copyPrefix } from './prefix-copy.ts';

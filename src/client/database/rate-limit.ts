@@ -1,6 +1,6 @@
-import { countOf, keyOf, type Plain } from '../context/arguments.ts';
+import { countOf, keyOf, type Plain } from '../checks/arguments.ts';
+import { checkedOptions, duration, type OptionRules } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
-import { checkedOptions, duration, type OptionRules } from '../context/option-check.ts';
 import { NOW_MS, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { sentBy } from '../requests/method-names.ts';

@@ -1,12 +1,12 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
-import { ANY, limitArguments } from '../context/argument-counts.ts';
-import { checkFunction, keyOf, listOf, textOf } from '../context/arguments.ts';
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { checkFunction, keyOf, listOf, textOf } from '../checks/arguments.ts';
+import { anyValue, checkedOptions, type OptionRules } from '../checks/option-check.ts';
 import { type Caller, checkReplies, listIn } from '../context/caller.ts';
 import { asText, keyText, storedText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
 import { jsonOf } from '../context/json-text.ts';
-import { anyValue, checkedOptions, type OptionRules } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { plainReply } from '../context/plain-reply.ts';
 import {

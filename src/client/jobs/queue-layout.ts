@@ -30,7 +30,7 @@ export type QueuePart = (typeof QUEUE_PARTS)[number];
 
 /**
  * The state of a job that a worker has taken. Scripts search its JSON as text, so `attempts` comes first
- * and there are no spaces. Workers of 0.8 know only `attempts`, `holder` and `error`, and drop the rest.
+ * and there are no spaces. A state that 0.8 has stored has only `attempts`, `holder` and `error`.
  */
 export interface JobState {
   /** How many attempts the job has used, including a running one. */

@@ -1,11 +1,11 @@
-import { countOf } from '../context/arguments.ts';
-import { JsonValues } from '../context/json-values.ts';
+import { countOf } from '../checks/arguments.ts';
 import {
   checkedOptions,
   duration,
   durationOrZero,
   type OptionRules,
-} from '../context/option-check.ts';
+} from '../checks/option-check.ts';
+import { JsonValues } from '../context/json-values.ts';
 import { type Schema, schemaOf } from '../context/schema.ts';
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { type QueuePart, queueKey } from './queue-layout.ts';

@@ -1,9 +1,9 @@
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { checkFunction, textKeyOf } from '../checks/arguments.ts';
+import { checkedOptions, type OptionRules, orNull } from '../checks/option-check.ts';
 import { byScore } from '../collections/score-pages.ts';
-import { ANY, limitArguments } from '../context/argument-counts.ts';
-import { checkFunction, textKeyOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
-import { checkedOptions, type OptionRules, orNull } from '../context/option-check.ts';
 import { type Duration, delayMsOf } from '../duration.ts';
 import { sentBy } from '../requests/method-names.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';

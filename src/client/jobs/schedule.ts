@@ -1,8 +1,8 @@
-import { limitArguments } from '../context/argument-counts.ts';
-import { textKeyOf } from '../context/arguments.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { textKeyOf } from '../checks/arguments.ts';
+import { checkedOptions, duration, listener, type OptionRules } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { checkedOptions, duration, listener, type OptionRules } from '../context/option-check.ts';
 import { isFenced, NOW_MS, REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { UnknownOutcomeError } from '../errors.ts';

@@ -1,9 +1,9 @@
+import { limitArguments } from '../checks/argument-counts.ts';
+import { countOf } from '../checks/arguments.ts';
+import { checkedOptions, listener, type OptionRules, orNull } from '../checks/option-check.ts';
 import { byScore } from '../collections/score-pages.ts';
-import { limitArguments } from '../context/argument-counts.ts';
-import { countOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
-import { checkedOptions, listener, type OptionRules, orNull } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { isPromise } from '../context/schema.ts';
 import { UnknownOutcomeError } from '../errors.ts';

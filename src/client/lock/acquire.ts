@@ -1,5 +1,5 @@
 import { withoutPromise } from '../../protocol/errors.ts';
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { isOutage } from '../context/outage.ts';
 import {

@@ -1,6 +1,6 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { PendingCall } from '../calls/answer.ts';
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
 import { isOutage } from '../context/outage.ts';

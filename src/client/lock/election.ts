@@ -1,8 +1,5 @@
-import { limitArguments } from '../context/argument-counts.ts';
-import { keyOf } from '../context/arguments.ts';
-import { type Caller, describe, errorFrom } from '../context/caller.ts';
-import { aborted, Cancellation } from '../context/cancellation.ts';
-import { jsonOf } from '../context/json-text.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { keyOf } from '../checks/arguments.ts';
 import {
   anyValue,
   checkedOptions,
@@ -11,7 +8,10 @@ import {
   listener,
   type OptionRules,
   orNull,
-} from '../context/option-check.ts';
+} from '../checks/option-check.ts';
+import { type Caller, describe, errorFrom } from '../context/caller.ts';
+import { aborted, Cancellation } from '../context/cancellation.ts';
+import { jsonOf } from '../context/json-text.ts';
 import { clusterFaultIn, retryPauseMs } from '../context/transient-failure.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, ReplyError } from '../errors.ts';

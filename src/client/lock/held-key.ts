@@ -1,8 +1,8 @@
-import { limitArguments } from '../context/argument-counts.ts';
-import { nameOf, textKeyOf } from '../context/arguments.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { nameOf, textKeyOf } from '../checks/arguments.ts';
+import { checkedOptions, duration, listener, type OptionRules } from '../checks/option-check.ts';
 import { type Caller, errorFrom, type HostSignal } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
-import { checkedOptions, duration, listener, type OptionRules } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { type DkvsError, LockLostError, UnknownOutcomeError, withKey } from '../errors.ts';

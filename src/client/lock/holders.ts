@@ -1,4 +1,4 @@
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { UNREAD } from '../context/latest-values.ts';
 import { UnknownOutcomeError } from '../errors.ts';

@@ -1,13 +1,13 @@
-import { limitArguments } from '../context/argument-counts.ts';
-import { keyOf } from '../context/arguments.ts';
-import type { Caller, HostSignal } from '../context/caller.ts';
-import { Cancellation } from '../context/cancellation.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { keyOf } from '../checks/arguments.ts';
 import {
   checkedOptions,
   duration,
   durationOrZero,
   type OptionRules,
-} from '../context/option-check.ts';
+} from '../checks/option-check.ts';
+import type { Caller, HostSignal } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
 import { REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, UsageError } from '../errors.ts';

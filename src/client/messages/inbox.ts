@@ -1,11 +1,11 @@
-import type { Caller } from '../context/caller.ts';
 import {
   checkedOptions,
   flag,
   listener,
   type OptionRules,
   orNull,
-} from '../context/option-check.ts';
+} from '../checks/option-check.ts';
+import type { Caller } from '../context/caller.ts';
 import { type ReplyError, UnavailableError } from '../errors.ts';
 import type { Listener } from './message-hub.ts';
 import type { Message } from './message-stream.ts';

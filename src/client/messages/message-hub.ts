@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { formatAddress } from '../address.ts';
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import type { Line } from '../nodes/line.ts';
 import { LineKeeper } from '../nodes/line-keeper.ts';

@@ -1,4 +1,4 @@
-import { limitArguments } from '../context/argument-counts.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
 import { withText } from '../context/codec.ts';
 import type { Timers } from '../context/timers.ts';
 import type { Inbox } from './inbox.ts';

@@ -89,9 +89,9 @@ export function gatewaysIn(status: NodeStatus): readonly GatewayStatus[] {
     id: gateway.text('id') ?? '?',
     host: gateway.text('host') ?? '?',
     ip: gateway.text('ip') ?? '?',
-    listen: gateway.text('listen'),
+    listen: gateway.text('listen') ?? '?',
     version: gateway.text('version') ?? '?',
-    clients: gateway.count('clients'),
+    clients: gateway.count('clients') ?? 0,
   }));
 }
 

@@ -1,5 +1,5 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { ElementGuard, Guard } from '../requests/transaction.ts';
 

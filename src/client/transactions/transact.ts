@@ -1,4 +1,4 @@
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { AwaitProgram } from '../context/keyed-mutex.ts';
 import { isOutage } from '../context/outage.ts';

@@ -2,7 +2,7 @@ import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
 import { withoutDoubt } from '../context/outage.ts';

@@ -1,9 +1,9 @@
 import { utf8Decode, utf8Encode } from '../../base/bytes/utf8.ts';
-import { ANY, limitArguments } from '../context/argument-counts.ts';
-import { argumentOf, keyOf, nameOf, type Plain } from '../context/arguments.ts';
+import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { argumentOf, keyOf, nameOf, type Plain } from '../checks/arguments.ts';
+import { checkedOptions } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
 import { storedText } from '../context/codec.ts';
-import { checkedOptions } from '../context/option-check.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { UsageError } from '../errors.ts';
 import { type Held, requirementOf } from '../lock/lock.ts';

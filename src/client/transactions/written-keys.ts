@@ -1,4 +1,4 @@
-import { nameOf } from '../context/arguments.ts';
+import { nameOf } from '../checks/arguments.ts';
 import type { Argument } from '../requests/argument.ts';
 import { ELEMENT_READS } from './collection-reads.ts';
 

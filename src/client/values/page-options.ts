@@ -1,5 +1,5 @@
-import { countOf, isRecord, nameOf } from '../context/arguments.ts';
-import { anyValue, checkedOptions, type OptionRules, orNull } from '../context/option-check.ts';
+import { countOf, isRecord, nameOf } from '../checks/arguments.ts';
+import { anyValue, checkedOptions, type OptionRules, orNull } from '../checks/option-check.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { KeyRange } from './key-scan.ts';
 

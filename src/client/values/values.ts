@@ -1,9 +1,6 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { limitArguments } from '../context/argument-counts.ts';
-import { argumentOf, keyOf, listOf, type Plain } from '../context/arguments.ts';
-import { bytesIn, type Caller, countIn, listIn } from '../context/caller.ts';
-import { asText, type Codec } from '../context/codec.ts';
-import { amountOf, sumIn } from '../context/exact-numbers.ts';
+import { limitArguments } from '../checks/argument-counts.ts';
+import { argumentOf, keyOf, listOf, type Plain } from '../checks/arguments.ts';
 import {
   checkedOptions,
   condition,
@@ -11,7 +8,10 @@ import {
   type OptionRules,
   orNull,
   revision,
-} from '../context/option-check.ts';
+} from '../checks/option-check.ts';
+import { bytesIn, type Caller, countIn, listIn } from '../context/caller.ts';
+import { asText, type Codec } from '../context/codec.ts';
+import { amountOf, sumIn } from '../context/exact-numbers.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';

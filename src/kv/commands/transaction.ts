@@ -309,15 +309,13 @@ const refusalAt = (
 ): ErrorReply =>
   limit !== undefined && rulesAt(level).nestedLimits ? limitError(limit, text) : error(text);
 
-const countRules = ({ countsLevel, level }: CommandLimits) => rulesAt(level ?? countsLevel);
-
 /** How many keys a transaction may watch. */
 export const guardsMaxOf = (limits: CommandLimits): number =>
-  Math.min(limits.commandKeysMax, countRules(limits).guardsMax);
+  Math.min(limits.commandKeysMax, rulesAt(limits.level).guardsMax);
 
 /** How many commands a transaction may have. */
 export function commandsMaxOf(limits: CommandLimits): number {
-  const { commandsMax, commandsPerGuard } = countRules(limits);
+  const { commandsMax, commandsPerGuard } = rulesAt(limits.level);
   return Math.min(commandsMax, commandsPerGuard * guardsMaxOf(limits));
 }
 

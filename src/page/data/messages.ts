@@ -131,8 +131,7 @@ export interface PendingEntry {
 
 export interface QueueQuery {
   readonly name: Bytes;
-  /** A page of version 0.8 sends none, and expects `failed` in the reply. */
-  readonly stage?: JobStage;
+  readonly stage: JobStage;
   /** The number of jobs on earlier pages. */
   readonly from: number;
 }
@@ -140,7 +139,6 @@ export interface QueueQuery {
 export interface QueuePage {
   readonly counts: Readonly<Record<JobStage, number>>;
   readonly jobs: readonly Job[];
-  readonly failed?: readonly (Job & { readonly failedAtMs: number })[];
 }
 
 export type JobStage = 'waiting' | 'delayed' | 'running' | 'failed';

@@ -243,13 +243,13 @@ export const metrics: readonly Metric[] = [
     'dkvs_connected_gateway_info',
     'The machine and the build of each connected gateway; always 1.',
     ({ status }) =>
-      (gatewaysIn(status) ?? []).map(({ host, id, ip, listen, version }) => [
-        { id, host, ip, listen: listen ?? '', version },
+      gatewaysIn(status).map(({ host, id, ip, listen, version }) => [
+        { id, host, ip, listen, version },
         1,
       ]),
   ),
   gauge('dkvs_connected_gateway_clients', 'Clients of each connected gateway.', ({ status }) =>
-    (gatewaysIn(status) ?? []).map(({ clients, host, id }) => [{ id, host }, clients]),
+    gatewaysIn(status).map(({ clients, host, id }) => [{ id, host }, clients]),
   ),
   gauge(
     'dkvs_stored_gateway_reply_bytes',

@@ -36,7 +36,7 @@ export function administratorOf(settings: Settings, env: Environment): Administr
 export const adminPasswordFileOf = (settings: Settings, env: Environment): string | null =>
   passwordFileOf(settings, adminPasswordOption.name, env, VARIABLE);
 
-/** The flags that give a child process the same administrator. It inherits a password in the environment. */
+/** The flags that give a child process the same administrator. It inherits the environment. */
 export function adminFlagsOf(settings: Settings, env: Environment): readonly string[] {
   const file = adminPasswordFileOf(settings, env);
   const user = `--${adminUserOption.name}=${settings.text(adminUserOption.name)}`;

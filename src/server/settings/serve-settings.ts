@@ -1,4 +1,4 @@
-import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
+import { defaultLimits, type Limits } from '../../base/limits.ts';
 import { type Address, isLoopback, parseAddress } from '../../client/address.ts';
 import { usageError } from '../../nodejs/exit.ts';
 import type { Environment } from '../../nodejs/settings/environment.ts';
@@ -375,16 +375,12 @@ function serverTlsOf(settings: Settings): ServerTlsFiles | null {
 }
 
 /** The default limits, raised as far as larger keys and values need it (base/limits.ts).
- *  @param chosenValueBytes null: the default of each feature level */
+ *  @param chosenValueBytes null: the default */
 export function limitsFor(keyBytesMax: number, chosenValueBytes: number | null): Limits {
   const atLeast = (bytes: number, needed: number) => Math.max(bytes, Math.ceil(needed / 512) * 512);
   const d = defaultLimits;
-  const sizesFrom = (defaults: EarlierLimits) => {
-    const valueBytesMax = chosenValueBytes ?? defaults.valueBytesMax;
-    const entryBytesMax = atLeast(defaults.entryBytesMax, 2 * valueBytesMax + keyBytesMax + KIB);
-    return { valueBytesMax, entryBytesMax };
-  };
-  const { entryBytesMax, valueBytesMax } = sizesFrom(d);
+  const valueBytesMax = chosenValueBytes ?? d.valueBytesMax;
+  const entryBytesMax = atLeast(d.entryBytesMax, 2 * valueBytesMax + keyBytesMax + KIB);
   const batchBytesMax = atLeast(d.batchBytesMax, entryBytesMax + KIB);
   const peerFrameBytesMax = atLeast(
     d.peerFrameBytesMax,
@@ -397,7 +393,6 @@ export function limitsFor(keyBytesMax: number, chosenValueBytes: number | null):
     keyBytesMax,
     valueBytesMax,
     entryBytesMax,
-    earlier: { ...d.earlier, ...sizesFrom(d.earlier) },
     batchBytesMax,
     segmentBytes: atLeast(d.segmentBytes, batchBytesMax + 2 * KIB),
     peerFrameBytesMax,

@@ -12,7 +12,7 @@ interface UserChange {
   readonly before: Permissions | null;
 }
 
-/** The permissions that users had at the recent messages, so that a replay grants nothing in hindsight. */
+/** The permissions that users had at the recent messages. A replay grants nothing in hindsight. */
 export class EarlierUsers {
   private accounts: ReadonlyMap<string, Account> = new Map();
   private readonly changes = new Queue<UserChange>();

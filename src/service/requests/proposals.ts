@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { entryBytesMaxAt } from '../../base/limits.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from '../../base/log/entry.ts';
 import type { NodeId } from '../../base/log/ids.ts';
 import type { LogPoint } from '../../base/log/snapshot.ts';
@@ -72,7 +71,7 @@ export class Proposals {
       return true;
     }
     if (index === 'too-long') {
-      const bytesMax = entryBytesMaxAt(log!.raft.status.limits, this.view.clusterLevel);
+      const bytesMax = log!.raft.status.limits.entryBytesMax;
       request.answer(tooLong('command', request.record.length, bytesMax));
       return true;
     }

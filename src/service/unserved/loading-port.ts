@@ -9,7 +9,6 @@ import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts
 import { UNSERVED } from './table.ts';
 
 const CAPA = ['client', 'capa'];
-const LIBRARY_HANDSHAKE = [...CAPA, 'redirect'];
 
 const beginsWith = (args: readonly Uint8Array[], words: readonly string[]): boolean =>
   words.every((word, at) => at < args.length && isWord(args[at]!, word));
@@ -54,7 +53,6 @@ export class LoadingPort {
   private answer(stream: Stream, parser: RespParser, chunk: Uint8Array): void {
     const { memory } = this;
     let commands = 0;
-    let isLibrary = false;
     let knowsCodes = this.knowCodes.has(stream);
     parser.feed(chunk);
     for (let item = parser.next(); item !== 'more'; item = parser.next()) {
@@ -64,17 +62,13 @@ export class LoadingPort {
         return;
       }
       commands++;
-      isLibrary ||= 'args' in item && beginsWith(item.args, LIBRARY_HANDSHAKE);
       knowsCodes ||= 'args' in item && (item.inline || beginsWith(item.args, CAPA));
     }
     parser.keep();
     if (knowsCodes) this.knowCodes.add(stream);
-    // After TRYAGAIN, libraries before 0.10 ask the same node again, even if the others serve. They try
-    // another one if the connection ends before the last reply to their handshake.
-    const replies = isLibrary ? commands - 1 : commands;
     const isTold = UNSERVED.loading[knowsCodes ? 'codes' : 'cluster'] === 'error';
-    if (isTold) stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(replies)));
-    if (isLibrary || (!isTold && commands > 0)) stream.end();
+    if (isTold) stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(commands)));
+    else if (commands > 0) stream.end();
     memory.set(stream, parser.heldBytes + stream.bufferedBytes);
     while (memory.isExceeded) this.drop(memory.greediest!);
   }

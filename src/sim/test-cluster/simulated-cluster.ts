@@ -1,7 +1,7 @@
 import { nodeId } from '../../base/log/ids.ts';
+import { checkedOptions, duration, flag } from '../../client/checks/option-check.ts';
 import { databaseNumber } from '../../client/cluster-url.ts';
 import type { DatabaseHost } from '../../client/context/caller.ts';
-import { checkedOptions, duration, flag } from '../../client/context/option-check.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';
 import { type Duration, msOf } from '../../client/duration.ts';
 import { UsageError } from '../../client/errors.ts';

@@ -596,16 +596,16 @@ describe('dkvs serve', () => {
     const MIB = 2 ** 20;
     // The flags; then the size of a key, of a value, and of a value beside older builds.
     const cases = [
-      [[], 8192, 4 * MIB, MIB],
-      [['--key-bytes-max', '100', '--value-bytes-max', '4194304'], 100, 4 * MIB, 4 * MIB],
-      [['--key-bytes-max', '1.5kb', '--value-bytes-max', '64MiB'], 1536, 64 * MIB, 64 * MIB],
-      [['--key-bytes-max', '1Mi', '--value-bytes-max', '8m'], MIB, 8e6, 8e6],
+      [[], 8192, 4 * MIB],
+      [['--key-bytes-max', '100', '--value-bytes-max', '4194304'], 100, 4 * MIB],
+      [['--key-bytes-max', '1.5kb', '--value-bytes-max', '64MiB'], 1536, 64 * MIB],
+      [['--key-bytes-max', '1Mi', '--value-bytes-max', '8m'], MIB, 8e6],
     ] as const;
     for (const [flags, ...sizes] of cases) {
       const { io, replica, code } = serve(...LINE, ...flags);
       await isReady(io);
-      const { earlier, keyBytesMax, valueBytesMax } = replica.settings!.limits;
-      assert.deepEqual([keyBytesMax, valueBytesMax, earlier.valueBytesMax], sizes);
+      const { keyBytesMax, valueBytesMax } = replica.settings!.limits;
+      assert.deepEqual([keyBytesMax, valueBytesMax], sizes);
       replica.fail(new Error('over'));
       await code;
     }

@@ -266,7 +266,11 @@ describe('an update of JSON with a number beyond 2^53', () => {
 
   it('is refused if it would change its digits', async () => {
     const db = (await start()).cluster.connect();
-    const schemas = [undefined, (old: { id: unknown }) => ({ id: String(old.id) }), () => ({})];
+    const schemas = [
+      undefined,
+      (old: { id: unknown }) => ({ ...old, id: String(old.id) }),
+      ({ views }: { views: number }) => ({ views }),
+    ];
     for (const id of ['1234567890123456789', '[-9223372036854775808]', '9'.repeat(30)]) {
       for (const schema of schemas) {
         const stored = `{"note":"\\\\","id":${id},"views":0}`;

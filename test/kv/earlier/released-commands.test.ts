@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { hex } from '../../../src/base/bytes/bytes.ts';
 import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
-import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { decodeCommand } from '../../../src/kv/commands/command.ts';
 import {
@@ -17,6 +17,7 @@ import { encodeOperation } from '../../../src/kv/commands/transaction.ts';
 import { formAt } from '../../../src/kv/earlier/forms.ts';
 import { LAST_RELEASE } from '../../releases.ts';
 import { argumentsOf, bytes } from '../commands.ts';
+import { limitsAt } from './limits.ts';
 
 const RELEASED_LEVEL = LAST_RELEASE.level;
 /** The SHA-1 of the file up to the line that names the released level. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
-import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
@@ -9,6 +9,7 @@ import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { amount, slow } from '../../amount.ts';
 import { otherSeeds, seeds } from '../../seeds.ts';
 import { contextOf } from '../context-of.ts';
+import { limitsAt } from '../earlier/limits.ts';
 import { restoreMachine, takeAll } from '../snapshots.ts';
 import { loadBuild, THIS_BUILD } from './build.ts';
 import { drawEdits, EDITED_KEYS } from './edits.ts';

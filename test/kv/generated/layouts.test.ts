@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
-import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { leavesOf } from '../../../src/kv/collections/block.ts';
 import { List } from '../../../src/kv/collections/list.ts';
@@ -16,6 +16,7 @@ import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { amount, slow } from '../../amount.ts';
 import { otherSeeds, seeds } from '../../seeds.ts';
 import { contextOf } from '../context-of.ts';
+import { limitsAt } from '../earlier/limits.ts';
 import { restoreMachine, takeAll } from '../snapshots.ts';
 import { loadBuild, THIS_BUILD } from './build.ts';
 import { drawLayouts, HASHES } from './layouts.ts';

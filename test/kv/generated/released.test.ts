@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
-import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import { nodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
@@ -9,6 +9,7 @@ import { ScriptGenerator } from '../../lua/generated-scripts.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
 import { importFromRelease, missingRelease } from '../../real/upgrade-build.ts';
 import { LAST_RELEASE, RELEASE_TABLE } from '../../releases.ts';
+import { limitsAt } from '../earlier/limits.ts';
 import { type Build, loadBuild, MODULES, NATIVE, NATIVE_TO_LEVEL_14, THIS_BUILD } from './build.ts';
 import { drawEdits } from './edits.ts';
 import { drawLayouts } from './layouts.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
-import { type Limits, limitsAt } from '../../../src/base/limits.ts';
+import type { Limits } from '../../../src/base/limits.ts';
 import { writeMemoryLimit } from '../../../src/base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from '../../../src/base/log/entry.ts';
 import { FEATURE_LEVEL, LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
@@ -11,6 +11,7 @@ import { slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { RELEASE_TABLE } from '../../releases.ts';
 import { otherSeeds } from '../../seeds.ts';
+import { limitsAt } from '../earlier/limits.ts';
 import { restoreMachine, takeAll } from '../snapshots.ts';
 import { type Build, loadBuild, THIS_BUILD } from './build.ts';
 import { LogWriter } from './log-writer.ts';

@@ -322,12 +322,6 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
       '{"to":"ann"}',
       `${MARKUP} ✗`,
     ]);
-    // A tab of version 0.8 may stay open through an upgrade.
-    const old = await site.page.request.post(`${site.origin}/data/queue`, {
-      headers: { 'dkvs-token': site.token },
-      data: { name: 'm\xc3\xa4ils', from: 0 },
-    });
-    assert.ok((await old.json()).failed[1].failedAtMs > 0);
     await site.click('first');
     await site.shows('pre', ['{\n  "to": "ann"\n}']);
     await checkAccessibility(site.page);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import { EntryType, sealEntry } from '../../../src/base/log/entry.ts';
 import type { FeatureLevel } from '../../../src/base/log/feature-level.ts';
 import { index, term } from '../../../src/base/log/ids.ts';
@@ -8,6 +8,7 @@ import type { Reply } from '../../../src/base/replies/reply.ts';
 import { encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
+import { limitsAt } from '../../kv/earlier/limits.ts';
 import { machineOfLevel } from '../../kv/snapshots.ts';
 import { itemsOf, replyEnd } from '../../protocol/raw-replies.ts';
 import { respOf } from '../../protocol/written.ts';

@@ -43,7 +43,8 @@ describe('the settings of a gateway', () => {
     ['--listen-ca=e', /--listen-cert is missing/],
     ['--connect=,', /one or more nodes/],
     ['--connect=app:hunter2@db1:7001', /each as host:port/],
-    ['--connect=rediss://:hunter2@db1:7001 --tls=off', /asks for TLS/],
+    ['--connect=rediss://db1:7001 --tls=off', /asks for TLS/],
+    ['--connect=rediss://:hunter2@db1:7001', /takes no login/],
     ['--max-clients=0', /whole number/],
   ] as const) {
     it(`refuse ${line}`, () => {

@@ -27,11 +27,4 @@ describe('the traffic of the last second', () => {
     assert.deepEqual([idle?.commandsPerSecond, idle?.fsyncsPerSecond, idle?.fsyncMs], [0, 0, null]);
     assert.equal(traffic.add(status(0, 1, 1), 1040), null);
   });
-
-  it('is unknown for a build that does not count commands', () => {
-    const old = new NodeStatus({ name: 'n1' });
-    const traffic = new RecentTraffic();
-    traffic.add(old, 0);
-    assert.equal(traffic.add(old, 1000), null);
-  });
 });

@@ -24,6 +24,7 @@ export const STATUS = {
   commitIndex: 9,
   lastApplied: 9,
   lastIndex: 10,
+  durableIndex: 10,
   firstIndex: 1,
   memoryBytes: 52_000_000,
   storage: 'ok',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FORGOTTEN } from '../../../src/protocol/deliveries.ts';
 import { GATEWAY_CLIENT_ID_MIN } from '../../../src/protocol/gateway.ts';
+import { PROBE } from '../../gateway/probe.ts';
 import { show, World } from '../../replica/world.ts';
 
 /** What `eve` gets when she asks for all messages since before `secret`, whose user has changed since. */
@@ -16,7 +17,7 @@ function replayed(before: string | null, after: string, subscription: string): s
   const position = node.machine.lastApplied;
   for (const line of ['PUBLISH news secret', 'SET secret 1', `ACL SETUSER eve ${after}`]) run(line);
   const link = world.client(node);
-  const { cluster } = JSON.parse(link.ask('GATEWAY', 'PROBE').slice(1));
+  const { cluster } = JSON.parse(link.ask(...PROBE).slice(1));
   link.ask('GATEWAY', 'ATTACH', cluster, `${GATEWAY_CLIENT_ID_MIN}`, 'commands');
   assert.equal(link.ask('AUTH', 'eve', 'pw'), '+OK');
   assert.equal(link.ask('GATEWAY', 'RESUBSCRIBE', ...subscription.split(' ')), '+OK');

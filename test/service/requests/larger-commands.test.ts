@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
-import { defaultLimits, type Limits, limitsAt } from '../../../src/base/limits.ts';
+import { defaultLimits, type Limits } from '../../../src/base/limits.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
-import { limitsFor } from '../../../src/server/settings/serve-settings.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 
@@ -30,20 +29,6 @@ function askLong(world: World, client: SimClient, words: readonly string[]): str
 
 const names = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 const notices = ({ logs }: Node) => logs.filter(({ event }) => event === 'limit-reached');
-
-describe('below feature level 8', () => {
-  test('the limits are those of released builds with the same flags', () => {
-    const sizes = (valueBytes: number | null, level: number) => {
-      const { valueBytesMax, entryBytesMax } = limitsAt(limitsFor(8 * KIB, valueBytes), level);
-      return [valueBytesMax, entryBytesMax];
-    };
-    assert.deepEqual(sizes(null, 7), [MIB, 3 * MIB]);
-    assert.deepEqual(sizes(null, 8), [4 * MIB, 12 * MIB]);
-    assert.deepEqual(sizes(100, 7), [100, 3 * MIB]);
-    assert.deepEqual(sizes(4 * MIB, 7), [4 * MIB, 8 * MIB + 9 * KIB]);
-    assert.deepEqual(sizes(64 * MIB, 7), sizes(64 * MIB, 8));
-  });
-});
 
 describe('with the default limits', () => {
   test('the longest entry reaches all nodes through a follower, also one that was down', {

@@ -113,7 +113,7 @@ const stepsLeftBy =
 const costOf = (lua: string, stepsMax = 4096): Witness =>
   withSetting('script-steps-max', stepsMax, stepsLeftBy(lua, stepsMax));
 
-/** At feature level 7, counting the bits of one byte costs as much as the whole string, but takes no time. */
+/** At level 7, counting the bits of one byte costs as much as the whole string, but takes no time. */
 const IDLE_AT_LEVEL_7 = `for i = 1, n / 32768 do redis.call('BITCOUNT', 'big', 0, 0) end
   for i = 1, n % 32768 do end`;
 const costAtLevel7 = (lua: string): Witness =>

@@ -47,7 +47,7 @@ const FORMS: Record<keyof DataCalls, Test> = {
   }),
   queue: object({
     name: bytes,
-    stage: (stage) => stage === undefined || matching(/^(waiting|delayed|running|failed)$/)(stage),
+    stage: matching(/^(waiting|delayed|running|failed)$/),
     from: (from) => Number.isSafeInteger(from) && Number(from) >= 0,
   }),
   job: object({ queue: bytes, id: bytes, action: matching(/^(retry|remove)$/) }),

@@ -32,7 +32,7 @@ export async function readQueue(
     reader.read('ZCOUNT', ...range.delayed),
     reader.read('ZCARD', key('running')),
     reader.read('ZCARD', key('failed')),
-    reader.read<Bytes[]>('ZRANGE', ...range[stage ?? 'failed'], 'BYSCORE', ...page, 'WITHSCORES'),
+    reader.read<Bytes[]>('ZRANGE', ...range[stage], 'BYSCORE', ...page, 'WITHSCORES'),
   ]);
   const jobs: Job[] = [];
   let bytes = 0;
@@ -52,8 +52,7 @@ export async function readQueue(
     running: Number(running),
     failed: Number(failed),
   };
-  if (stage !== undefined) return { counts, jobs };
-  return { counts, jobs: [], failed: jobs.map((job) => ({ ...job, failedAtMs: job.atMs })) };
+  return { counts, jobs };
 }
 
 /** Extracts the attempts and the error from a job's stored state. Any client may have written that
