@@ -88,8 +88,9 @@ export class WaitingCommands {
     const { machine, view } = this.context;
     // If earlier commands wait for all these keys, the keys are empty and those commands are served
     // first. So this command needs no first attempt, unless a key has another type and must cause an
-    // error.
+    // error. A node that is still joining has nothing that would wake it.
     const isBehind =
+      view.phase !== 'joining' &&
       (view.role === 'leader' || routeOf(client, services) === 'proxy') &&
       demand.wants.every(
         ([key, want]) =>
