@@ -24,7 +24,8 @@ after(() => {
 });
 
 const small = backupOf([['greeting', 'hello']]);
-const ALONE = ['--name=n1', '--cluster=n1=127.0.0.1:7001'];
+/** With one token, restores of the same data write the same bytes. */
+const ALONE = ['--name=n1', '--cluster=n1=127.0.0.1:7001', `--token=${new Date().toISOString()}`];
 
 let restores = 0;
 

@@ -9,10 +9,13 @@ const GREETING: ReadonlyMap<string, string> = new Map([
   ['ONCE', "-ERR unknown command 'ONCE', with args beginning with: 'OPEN' \r\n"],
 ]);
 
+/** The part of a node's reply that shows that it is no gateway. */
+const HELLO_OF_NODE = '*2\r\n$2\r\nid\r\n:1\r\n';
+
 /** A small RESP server on a real socket, for tests of clients. */
 export class FakeServer {
   readonly port: number;
-  /** All commands received, in order, except the client's questions about the cluster. */
+  /** All commands received, in order, except the client's questions about the node and its cluster. */
   readonly received: string[][] = [];
   /** What it answers to CLUSTER NODES, as `host:port`; the last one leads. Empty: an error. */
   members: readonly string[] = [];
@@ -52,6 +55,10 @@ export class FakeServer {
               const names = asksMembers && fake.membersAsked <= fake.membersAskedMax;
               if (taken.args[1] === 'MYID' && fake.id !== null) socket.write(bulk(fake.id));
               else socket.write(nodesOf(names ? fake.members : []));
+              continue;
+            }
+            if (taken.args.join(' ') === 'HELLO') {
+              socket.write(HELLO_OF_NODE);
               continue;
             }
             if (taken.args[0] === 'SELECT') database = Number(taken.args[1]);
@@ -120,7 +127,8 @@ export const bulk = (text: string): string => `$${Buffer.byteLength(text)}\r\n${
 /** Answers like a single node that always leads, with enough commands for these tests. */
 export function keyspace(): Answer {
   const values = new Map<string, string>();
-  return ([name = '', key = '', value = '', ...rest]) => {
+  return (words) => {
+    const [name = '', key = '', value = '', ...rest] = words.slice(words[0] === 'READS' ? 2 : 0);
     switch (name.toUpperCase()) {
       case 'SET':
         if (rest.includes('NX') && values.has(key)) return '$-1\r\n';

@@ -4,12 +4,20 @@ import { peerPortHint, problemHints } from '../../src/cli/monitor/problem-hints.
 import { statusTable } from '../../src/cli/monitor/status-table.ts';
 import { type MemberReport, statusIn } from '../../src/client/members/member-reports.ts';
 import { NodeStatus } from '../../src/client/nodes/node-status.ts';
+import { problemsOf } from '../../src/protocol/problems.ts';
 import type { Status } from '../../src/protocol/status.ts';
 import { FakeIo } from './fake-io.ts';
 
-/** Without `problems`, it is the report of an older node. */
 const report = (name: string, fields: Partial<Status> = {}): MemberReport =>
-  statusIn(`${name}:7001`, new NodeStatus({ name, peerPort: 17_001, ...fields }));
+  statusIn(
+    `${name}:7001`,
+    new NodeStatus({
+      name,
+      peerPort: 17_001,
+      problems: problemsOf({ name, ...fields }),
+      ...fields,
+    }),
+  );
 
 const healthOf = (reports: readonly MemberReport[]) =>
   statusTable(new FakeIo(), reports)

@@ -7,6 +7,7 @@ import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { slow } from '../amount.ts';
 import { outputOfDkvs } from '../cli/run-dkvs.ts';
 import { OneNode } from '../client/database/one-node.ts';
+import { unmarked } from '../interchange/export-lines.ts';
 import { PATIENT } from '../real/program.ts';
 import { RELEASE_TABLE } from '../releases.ts';
 import { ARCHIVE, BACKUP, BRIEF, EXPORT, type Fixture, pathOf, unpack } from './fixture.ts';
@@ -14,7 +15,7 @@ import { answersOf, digestOf, stateIn } from './stored-state.ts';
 
 const node = new OneNode();
 
-const linesOf = (text: string) => text.split('\n').sort();
+const linesOf = (text: string) => unmarked(text).split('\n').sort();
 const lastingLinesOf = (text: string) =>
   linesOf(text).filter((line) => !line.includes(`"key":"${BRIEF}`));
 

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import { replay } from '../../src/backup/replay/replay.ts';
 import { byteString } from '../../src/base/bytes/bytes.ts';
 import { withStoredData } from '../../src/cli/sources/paths.ts';
@@ -24,13 +24,14 @@ export function stateIn(...paths: readonly string[]): Promise<StateMachine> {
 }
 
 /** The hash of all keys, and everything else that a snapshot has, such as sessions and the change feed. */
-export const digestOf = (machine: StateMachine) => ({
-  hash: machine.hash(),
-  parts: encodeParts(machine['state'].parts).map(({ tag, bytes }) => ({
-    tag,
-    sha: createHash('sha1').update(bytes).digest('hex'),
-  })),
-});
+export function digestOf(machine: StateMachine) {
+  // The change feed is several parts with one tag. Where it is split depends on the node's buffers.
+  const hashes = new Map<number, Hash>();
+  for (const { tag, bytes } of encodeParts(machine['state'].parts))
+    hashes.set(tag, (hashes.get(tag) ?? createHash('sha1')).update(bytes));
+  const parts = [...hashes].map(([tag, hash]) => ({ tag, sha: hash.digest('hex') }));
+  return { hash: machine.hash(), parts };
+}
 
 /** What this build answers to the same requests. The state's clock stays at its last entry. */
 export function answersOf(machine: StateMachine, asked: readonly Answer[]): Answer[] {

@@ -5,12 +5,12 @@ import { BackupError } from '../error.ts';
 /*
  * A restore can't see the clusters that earlier restores have made, but must begin above their revisions,
  * which are fencing tokens. So it takes its revision from the time, on a scale that rises faster than a
- * cluster writes. A cluster that begins on the scale falls ever further below it, and so below every later
- * restore of any source.
+ * cluster writes. A cluster that begins on the scale falls ever further below it, and so below every
+ * later restore of any source.
  *
  * The scale stays below 10^14 until 2041. Lua and cjson print such numbers exactly.
  */
-export const SCALE_BEGINS_MS = Date.UTC(2026, 0, 1);
+export const SCALE_BEGINS_MS = 1_767_225_600_000; // 2026-01-01
 const REVISIONS_PER_MS = 200;
 
 const scaleAt = (timeMs: number): number =>

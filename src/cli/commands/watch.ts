@@ -19,8 +19,8 @@ export const command: CliCommand = {
     'expired or flushall), the key, and the new value. --json prints objects with revision, event, key,',
     'value and next, the revision to continue from with --from.',
     'It survives failures of nodes, and runs until Ctrl-C, or until it writes to a closed pipe. If the',
-    "cluster hasn't reached --from or lacks changes since, or the keys that the user may read have changed,",
-    'it ends with exit code 1 and names the revision to continue from.',
+    "cluster hasn't reached --from or lacks changes since, or the keys that the user may read have",
+    'changed, it ends with exit code 1 and names the revision to continue from.',
   ],
   examples: [
     'dkvs watch config:',

@@ -55,7 +55,11 @@ describe('--reads', () => {
     const sent = received.filter((text) => / [a-d]$/.test(text));
     const levels = ['READS log GET a', 'READS stale GET b', 'READS index GET c'];
     assert.deepEqual(sent, [...levels, 'READS STALE GET d']);
-    assert.equal(out, 'v\nv\nOK\nv\nindex\n12\nv\n12\n');
-    assert.equal(err, 'reads stale\nreads index\ndkvs: line 9: ERR syntax error\n');
+    assert.equal(out, 'v\nv\nOK\nv\nindex\n12\nv\n12\n\n');
+    assert.equal(
+      err,
+      'reads stale\nreads index\ndkvs: line 9: ERR syntax error\n' +
+        'dkvs: stopped after line 9, because the lines after it depend on it\n',
+    );
   });
 });

@@ -37,7 +37,12 @@ describe('dkvs status', () => {
             phase: 'running',
             storage: name === 'n2' ? 'full' : 'ok',
             suspect: name === 'n10',
-            ...(name === 'n2' ? { version: '0.8.1' } : { featureLevel: 6 }),
+            version: name === 'n2' ? '0.17.0' : '0.16.0',
+            problems: problemsOf({
+              name,
+              storage: name === 'n2' ? 'full' : 'ok',
+              suspect: name === 'n10',
+            }),
             dataBytes: 1000,
             dataBytesMax: 0,
             startsAlone: name === 'n1',
@@ -103,10 +108,10 @@ describe('dkvs status', () => {
       dataBytesMax: 0,
       diskCheckedAtMs: null,
       diskSpeed: null,
-      gateways: null,
+      gateways: [],
       recentFsyncMs: null,
       time: null,
-      version: '0.8.1',
+      version: '0.17.0',
       problems: problemsOf({ name: 'n2', storage: 'full' }),
     });
     assert.deepEqual(objects[2], {
@@ -274,8 +279,9 @@ describe('dkvs status', () => {
   });
 
   it('shows that a member is stopping, although it has a warning', async (t) => {
-    const own = { name: 'n1', role: 'leader', phase: 'stopping', diskSpeed: 'slow' };
-    const server = await FakeServer.listen(() => bulk(JSON.stringify(own)));
+    const own = { name: 'n1', role: 'leader', phase: 'stopping', diskSpeed: 'slow' } as const;
+    const problems = problemsOf(own);
+    const server = await FakeServer.listen(() => bulk(JSON.stringify({ ...own, problems })));
     t.after(() => server.close());
     const { out, err } = await status('--connect', server.address);
     assert.match(out, / stopping\n$/);
@@ -288,9 +294,9 @@ describe('dkvs status', () => {
       lines[0]!,
       /^NAME +ADDRESS +ROLE +TERM +COMMIT +APPLIED +LAST +LAG +VERSION +HEALTH$/,
     );
-    assert.match(lines[1]!, /^n1 .* follower +4 +100 +99 +120 +21 +0\.6\.0 +ok$/);
-    assert.match(lines[2]!, /^n2 .* leader +4 +120 +120 +120 +0 +0\.8\.1 +disk full$/);
-    assert.match(lines[4]!, /^n10 .* follower +4 +100 +99 +120 +21 +0\.6\.0 +suspect$/);
+    assert.match(lines[1]!, /^n1 .* follower +4 +100 +99 +120 +21 +0\.16\.0 +ok$/);
+    assert.match(lines[2]!, /^n2 .* leader +4 +120 +120 +120 +0 +0\.17\.0 +disk full$/);
+    assert.match(lines[4]!, /^n10 .* follower +4 +100 +99 +120 +21 +0\.16\.0 +suspect$/);
     assert.match(lines[3]!, /^n3 .* unreachable +- +- +- +- +- +- +connection refused$/);
   });
 
