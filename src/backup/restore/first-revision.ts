@@ -10,8 +10,7 @@ import { BackupError } from '../error.ts';
  *
  * The scale stays below 10^14 until 2041. Lua and cjson print such numbers exactly.
  */
-/** The first moment of 2026. */
-export const SCALE_BEGINS_MS = 1_767_225_600_000;
+export const SCALE_BEGINS_MS = 1_767_225_600_000; // 2026-01-01
 const REVISIONS_PER_MS = 200;
 
 const scaleAt = (timeMs: number): number =>
