@@ -9,6 +9,8 @@ const ALLOWED = {
   'src/lua/': 'the state machine',
   'src/sim/reference/': "the simulator's second state machine",
   'src/base/log/feature-level.ts': 'defines the levels',
+  'src/base/log/entry.ts': 'the format of entries',
+  'src/storage/log/batch.ts': 'the format of the log',
   'src/backup/restore/changed-state.ts': 'edits the state in an old backup',
   'src/replica/level-steps.ts': 'raises an old log',
   'src/protocol/commands/first-versions.ts': 'tells COMMAND DOCS the version of each command',

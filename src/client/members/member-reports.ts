@@ -490,7 +490,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       lateCommits: lateCommitsIn(fields),
       prefersLeader: fields.flag('prefersLeader'),
       problems: problemsIn(fields),
-      gateways: gatewaysIn(fields),
+      gateways: fields.has('gateways') ? gatewaysIn(fields) : null,
     },
     details: {
       clusterId: fields.text('clusterId')?.replace(/^0+$/, '') || null,
