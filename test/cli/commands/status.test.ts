@@ -38,6 +38,7 @@ describe('dkvs status', () => {
             storage: name === 'n2' ? 'full' : 'ok',
             suspect: name === 'n10',
             version: name === 'n2' ? '0.17.0' : '0.16.0',
+            gateways: [],
             problems: problemsOf({
               name,
               storage: name === 'n2' ? 'full' : 'ok',
