@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { checkNoSurplus } from '../client/checks/argument-counts.ts';
 import { checkedOptions } from '../client/checks/option-check.ts';
 import { Client } from '../client/client.ts';
@@ -215,6 +216,10 @@ class NodeHost implements DatabaseHost {
   newAbort(): ReturnType<DatabaseHost['newAbort']> {
     const controller = new AbortController();
     return { signal: controller.signal, abort: (reason) => controller.abort(reason) };
+  }
+
+  newAsyncContext(): ReturnType<DatabaseHost['newAsyncContext']> {
+    return new AsyncLocalStorage();
   }
 
   keepRunning(): () => void {

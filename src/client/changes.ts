@@ -201,8 +201,10 @@ export class ChangeFollower {
           `TOOOLD revision ${from} ${why}: read the keys again and continue FROM ${next}`,
         );
       if (isOther) throw tooOld('belongs to another cluster');
-      if (from > next) {
-        // Without that read, the other nodes get one round to show that this one only lags.
+      // Without that read, a position that this cluster has given only shows that the node lags. For any
+      // other position, the other nodes get one round to show that.
+      const isOwn = clusterId !== null && clusterId === origin.clusterId;
+      if (from > next && (isCurrent || !isOwn)) {
         if (isCurrent || this.refusing.has(line.node.name))
           throw tooOld("is in this cluster's future");
         this.refusing.add(line.node.name);

@@ -124,7 +124,7 @@ describe('changes', () => {
     ['end if their position is in the future', 'a', 5, 6],
     ['go on at a node that only lags', 'a', 10, null],
     ['wait at a leaderless node of another cluster', 'b', '-CLUSTERDOWN no leader', null],
-    ['end if it is in the future for a user without SCAN', 'a', '-NOPERM no', 4],
+    ['wait at a node that lags, for a user without SCAN', 'a', '-NOPERM no', null],
   ] as const) {
     it(what, async () => {
       const cluster = new FakeCluster();
@@ -148,6 +148,17 @@ describe('changes', () => {
       assert.deepEqual(seen, expected(1, 10));
     });
   }
+
+  it('end if they begin in the future, for a user without SCAN', async () => {
+    const cluster = new FakeCluster();
+    const node = cluster.node(1, (args, ...rest) =>
+      args[0] === 'READS' ? '-NOPERM no\r\n' : answers({ length: 3 })(args, ...rest),
+    );
+    node.id = 'a'.repeat(40);
+    const followed = follow(new Client(cluster, { nodes: NODES }), { from: 11 });
+    await cluster.run(1000);
+    assert.equal(followed.error instanceof TooOldError && followed.error.continueFrom, 4);
+  });
 
   it('end with the revision to continue from if the history is too short', async () => {
     const cluster = new FakeCluster();

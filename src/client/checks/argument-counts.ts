@@ -12,13 +12,15 @@ import { adviceOn } from './other-names.ts';
 // biome-ignore lint/suspicious/noExplicitAny: `Parameters` needs it for a readonly list of arguments.
 type Method = (...args: any) => unknown;
 
-/** The number of parameters of each public method; `ANY` if it takes a list, or is internal. */
+/** The number of parameters of each public method; `LIST` for any number, `ANY` if it is internal. */
 export type ArgumentCounts<T> = {
   readonly [Name in keyof T & string as T[Name] extends Method ? Name : never]:
     | Required<Parameters<Extract<T[Name], Method>>>['length']
+    | typeof LIST
     | typeof ANY;
 };
 
+export const LIST = 'list';
 export const ANY = null;
 
 /**
@@ -31,17 +33,19 @@ export function limitArguments<T extends object, Base = object>(
   target: T,
   counts: NoInfer<Omit<ArgumentCounts<T>, keyof Base>>,
 ): T {
-  for (const [name, count] of Object.entries<number | null>(counts as never)) {
+  for (const [name, count] of Object.entries<number | typeof LIST | null>(counts as never)) {
     if (count === ANY) continue;
     const method = Reflect.get(target, name) as (...args: unknown[]) => unknown;
     const isAsync = Reflect.get(method, Symbol.toStringTag) === 'AsyncFunction';
     function limited(this: unknown, ...args: unknown[]): unknown {
-      if (args.length === 3 && isFromArray(args)) return method.call(this, args[0]);
-      if (args.length > count! && !(count === 0 && isFromEvent(args))) {
-        const error = surplusIn(`${owner}.${name}`, args, count!);
-        if (error !== null && isAsync) return Promise.reject(error);
-        if (error !== null) throw error;
-      }
+      const isCallback = args.length === 3 && isFromCollection(args);
+      if (isCallback && count !== LIST) return method.call(this, args[0]);
+      let error: UsageError | null = null;
+      if (count === LIST) error = isCallback ? ambiguousCallback(`${owner}.${name}`) : null;
+      else if (args.length > count! && !(count === 0 && isFromEvent(args)))
+        error = surplusIn(`${owner}.${name}`, args, count!);
+      if (error !== null && isAsync) return Promise.reject(error);
+      if (error !== null) throw error;
       return method.apply(this, args);
     }
     const value = Object.defineProperty(limited, 'name', { value: name });
@@ -56,12 +60,16 @@ export function checkNoSurplus(name: string, count: number, surplus: readonly un
   if (error !== null) throw error;
 }
 
-/** Whether the method is the callback of `map` or `forEach`, which add an index and the array. */
-const isFromArray = ([item, index, array]: readonly unknown[]): boolean =>
-  typeof index === 'number' &&
-  Array.isArray(array) &&
-  index in array &&
-  Object.is(array[index], item);
+/** Whether the method is the callback of `map` or `forEach`, which add a position and the collection. */
+const isFromCollection = ([item, at, all]: readonly unknown[]): boolean =>
+  Array.isArray(all)
+    ? typeof at === 'number' && at in all && Object.is(all[at], item)
+    : all instanceof Set && item === at;
+
+const ambiguousCallback = (method: string): UsageError =>
+  new UsageError(
+    `${method} would take the position and the list that forEach passes for values. Write ${method}(...values).`,
+  );
 
 /** Whether the method listens to an event, or to a signal of the process. */
 const isFromEvent = ([first]: readonly unknown[]): boolean =>
@@ -76,7 +84,8 @@ function surplusIn(method: string, args: readonly unknown[], count: number): Usa
   const what = names.length > 0 ? `{ ${names.join(', ')} }` : shown(surplus);
   const advice = [...names, ...args.slice(Math.max(2, count - 1))].map((one) => adviceOn(one, []));
   const most = ['no arguments', 'one argument'][count] ?? `${count} arguments`;
+  const usual = 'Leave it out, or wrap a callback in an arrow function.';
   return new UsageError(
-    `${method} takes ${most}, so it can't use ${what}. ${advice.find(Boolean) ?? 'Leave it out.'}`.trim(),
+    `${method} takes ${most}, so it can't use ${what}. ${advice.find(Boolean) ?? usual}`.trim(),
   );
 }

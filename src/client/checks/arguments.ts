@@ -25,7 +25,8 @@ export function argumentOf(value: unknown, name: string): Argument {
     return String(value);
   }
   const given = shown(value);
-  const hint = given === 'an object' ? ': db.map() stores objects' : '';
+  const forObject = given === 'an object' ? ': db.map() stores objects' : '';
+  const hint = Array.isArray(value) ? ': pass its items one by one' : forObject;
   throw new UsageError(`${name} must be text, a number or bytes, not ${given}${hint}`);
 }
 

@@ -1,4 +1,4 @@
-import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { ANY, LIST, limitArguments } from '../checks/argument-counts.ts';
 import { listOf, type Pairs, pairsOf, textOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { amountOf, sumIn } from '../context/exact-numbers.ts';
@@ -115,7 +115,7 @@ limitArguments<Hash<unknown>, HashReads<unknown>>('hash', Hash.prototype, {
   set: 2,
   setMany: 1,
   increment: 2,
-  delete: ANY,
+  delete: LIST,
   viewIn: ANY,
 });
 
@@ -153,5 +153,5 @@ export class HashInTransaction<T, Input = never> extends HashReads<T> {
 limitArguments<HashInTransaction<unknown>, HashReads<unknown>>(
   'hash',
   HashInTransaction.prototype,
-  { set: 2, setMany: 1, increment: 2, delete: ANY },
+  { set: 2, setMany: 1, increment: 2, delete: LIST },
 );

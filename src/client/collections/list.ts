@@ -1,4 +1,4 @@
-import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { ANY, LIST, limitArguments } from '../checks/argument-counts.ts';
 import { bytesIn, type Caller } from '../context/caller.ts';
 import type { JsonValues, Write } from '../context/json-values.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
@@ -110,8 +110,8 @@ export class List<T, Input = never> extends ListReads<T> {
 }
 
 limitArguments<List<unknown>, ListReads<unknown>>('list', List.prototype, {
-  push: ANY,
-  unshift: ANY,
+  push: LIST,
+  unshift: LIST,
   pop: 0,
   shift: 0,
   trim: 2,
@@ -146,5 +146,5 @@ export class ListInTransaction<T, Input = never> extends ListReads<T> {
 limitArguments<ListInTransaction<unknown>, ListReads<unknown>>(
   'list',
   ListInTransaction.prototype,
-  { push: ANY, unshift: ANY, trim: 2 },
+  { push: LIST, unshift: LIST, trim: 2 },
 );

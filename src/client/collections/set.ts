@@ -1,4 +1,4 @@
-import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { ANY, LIST, limitArguments } from '../checks/argument-counts.ts';
 import { textOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
@@ -56,8 +56,8 @@ export class SetOf<M extends string = string> extends SetReads<M> {
 }
 
 limitArguments<SetOf<string>, SetReads<string>>('set', SetOf.prototype, {
-  add: ANY,
-  delete: ANY,
+  add: LIST,
+  delete: LIST,
   viewIn: ANY,
 });
 
@@ -82,6 +82,6 @@ export class SetInTransaction<M extends string = string> extends SetReads<M> {
 }
 
 limitArguments<SetInTransaction<string>, SetReads<string>>('set', SetInTransaction.prototype, {
-  add: ANY,
-  delete: ANY,
+  add: LIST,
+  delete: LIST,
 });

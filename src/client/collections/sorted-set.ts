@@ -1,4 +1,4 @@
-import { ANY, limitArguments } from '../checks/argument-counts.ts';
+import { ANY, LIST, limitArguments } from '../checks/argument-counts.ts';
 import type { OptionRules, Rule } from '../checks/option-check.ts';
 import { checkedOptions } from '../checks/option-check.ts';
 import type { Caller } from '../context/caller.ts';
@@ -115,7 +115,7 @@ export class SortedSet<M extends string = string> extends SortedSetReads<M> {
 limitArguments<SortedSet<string>, SortedSetReads<string>>('sortedSet', SortedSet.prototype, {
   set: 2,
   increment: 2,
-  delete: ANY,
+  delete: LIST,
   viewIn: ANY,
 });
 
@@ -147,5 +147,5 @@ export class SortedSetInTransaction<M extends string = string> extends SortedSet
 limitArguments<SortedSetInTransaction<string>, SortedSetReads<string>>(
   'sortedSet',
   SortedSetInTransaction.prototype,
-  { set: 2, increment: 2, delete: ANY },
+  { set: 2, increment: 2, delete: LIST },
 );

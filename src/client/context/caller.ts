@@ -14,10 +14,11 @@ import { methodOf, sentBy } from '../requests/method-names.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Activity } from './activity.ts';
+import type { AsyncContext } from './async-context.ts';
 import type { Write } from './json-values.ts';
 import { KeyedMutex } from './keyed-mutex.ts';
 import { LatestValues } from './latest-values.ts';
-import { PendingWork } from './pending-work.ts';
+import { PendingWork, Task } from './pending-work.ts';
 import { type PlainReply, plainReply } from './plain-reply.ts';
 import { Releases } from './releases.ts';
 import { isPromise } from './schema.ts';
@@ -38,6 +39,7 @@ export interface DatabaseHost {
   readonly cluster?: object;
   /** A signal that the platform's functions accept, such as `fetch`. */
   newAbort(): AbortHandle;
+  newAsyncContext(): AsyncContext;
   /** Keeps the process running until the returned function is called. */
   keepRunning(): () => void;
   /** Tells the developer of a problem that no caller waits for. */
@@ -84,7 +86,7 @@ export class Caller {
     this.host = host;
     this.timeoutMs = timeoutMs;
     this.timers = new Timers(client.transport, host);
-    this.work = new PendingWork(this.timers);
+    this.work = new PendingWork(this.timers, () => this.nowMs, host.newAsyncContext());
     this.releases = new Releases(this);
     this.writers = new KeyedMutex(this, UPDATE_MS_MAX);
     this.unsent = new UnsentCalls(this);
@@ -111,15 +113,17 @@ export class Caller {
       return Promise.reject(Object.assign(new UnavailableError(CLOSED), errorSourceOf(args, null)));
     }
     const isFree = check === undefined && this.unsent.isEmpty;
-    const answer = isFree
-      ? this.latestValues.send(args, options)
-      : this.askInOrder(args, options, check);
+    const task = isFree ? null : new Task();
+    const answer =
+      task === null
+        ? this.latestValues.send(args, options)
+        : this.askInOrder(args, options, check, task);
     this.activity.begin('command');
     answer.then(this.answered, this.answered);
     if (!options?.isOfLock && isPromptWrite(args)) {
       // A call that is held back may be waiting for the schema of an earlier one.
-      if (isFree || !this.unsent.awaitsProgram) this.work.addWrite(answer);
-      else this.work.addTask(answer, () => this.unsent.awaitsProgram);
+      if (task === null || !this.unsent.awaitsProgram) this.work.addWrite(answer);
+      else this.work.addTask(task, answer, () => this.unsent.awaitsProgram);
     }
     return answer;
   }
@@ -134,6 +138,7 @@ export class Caller {
     args: readonly Argument[],
     options: CommandOptions | undefined,
     check: Promise<unknown> | undefined,
+    task: Task,
   ): Promise<Answer> {
     // Commands with a schema check are this library's own, so their keys are known. For any other
     // command, every argument is treated as a key.
@@ -145,6 +150,7 @@ export class Caller {
     const copy = { ...options };
     const sending = unsent.exclusively(keys, check, async () => {
       for (const sent of unsent.changesOf(keys)) await sent;
+      task.check();
       const leftMs = unsent.timeLeftMs(nowMs, copy.deadlineMs);
       if (leftMs !== undefined) copy.deadlineMs = leftMs;
       // The next command on these keys may go once this one is sent, without waiting for its reply.

@@ -1,8 +1,10 @@
+import { LockLostError } from '../errors.ts';
+import type { AsyncContext } from './async-context.ts';
 import type { Timers } from './timers.ts';
 
 /** How often a release looks whether a task has come to wait for the program. */
 const CHECK_MS = 2;
-/** How long a release waits for a function of the program, which may be waiting for the release. */
+/** How long `withLock` waits for a function of the program, which may be waiting for the release. */
 const PROGRAM_MS_MAX = 1000;
 
 /** The writes that were called between two releases. They are only counted, which is cheap. */
@@ -14,39 +16,83 @@ class Writes {
   };
 }
 
+/** The time during which a lock is held. */
+export interface Section {
+  /** The number of the first task that began in it. */
+  readonly firstTask: number;
+  /** Whether its tasks are known, because they began inside the function of `withLock`. */
+  hasFunction: boolean;
+}
+
 /** A call with several steps: a transaction, an update, or a write with an asynchronous schema. */
-interface Task {
+export class Task {
+  /** Whether its lock was released without it. */
+  isLate = false;
+
+  /** Must be called before the task writes. @throws LockLostError */
+  check(): void {
+    if (!this.isLate) return;
+    throw new LockLostError(
+      'nothing was written, because this call began inside withLock, which has ended: await it there',
+    );
+  }
+}
+
+interface Running {
+  readonly task: Task;
   readonly number: number;
+  /** The calls of `withLock` inside which it began. */
+  readonly sections: readonly Section[];
   readonly ended: Promise<unknown>;
   /** Whether it now waits for a function of the program, and not for the cluster. */
   readonly awaitsProgram: () => boolean;
 }
 
 /**
- * Work that belongs to a lock ends before the lock does, even if the program hasn't awaited it. The client
- * can't tell which lock a call belongs to, so a release waits for all writes that were called before it,
- * and for all tasks that began while the lock was held.
+ * Work that belongs to a lock ends before the lock does, even if the program hasn't awaited it. A release
+ * waits for all writes that were called before it, and for tasks:
  *
- * A task may be waiting for this very release, as a transaction does that takes the lock. So its function
- * is waited for only briefly, and not at all while a call of this client waits for a lock.
+ * - `withLock` knows the tasks that began inside its function. Those that wait for the program for too
+ *   long are made to fail.
+ * - Any other lock can't tell its tasks from unrelated ones. It waits for all that began while it was held,
+ *   but only while they wait for the cluster.
  */
 export class PendingWork {
-  /** How many calls are waiting for a lock. */
-  lockWaits = 0;
   private readonly timers: Timers;
+  private readonly now: () => number;
+  private readonly context: AsyncContext;
+  /** How many functions of `withLock` are running. */
+  private functions = 0;
   private writes = new Writes();
   /** Resolves when the writes before `writes` have ended; null if they have. */
   private earlier: Promise<unknown> | null = null;
-  private readonly tasks = new Set<Task>();
+  private readonly running = new Set<Running>();
   private begun = 0;
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, now: () => number, context: AsyncContext) {
     this.timers = timers;
+    this.now = now;
+    this.context = context;
   }
 
-  /** The number of the next task. */
-  get nextTask(): number {
-    return this.begun;
+  beginSection(): Section {
+    return { firstTask: this.begun, hasFunction: false };
+  }
+
+  /** Runs the function of `withLock`. */
+  async inside<T>(section: Section, run: () => T | Promise<T>): Promise<T> {
+    section.hasFunction = true;
+    this.functions++;
+    try {
+      return await this.context.run([...this.sections, section], run);
+    } finally {
+      // Before Node.js 24, a context slows down all promises of the process.
+      if (--this.functions === 0) this.context.disable();
+    }
+  }
+
+  private get sections(): readonly Section[] {
+    return (this.context.getStore() as readonly Section[] | undefined) ?? [];
   }
 
   addWrite(answer: Promise<unknown>): void {
@@ -55,18 +101,20 @@ export class PendingWork {
     answer.then(writes.answered, writes.answered);
   }
 
-  addTask(ended: Promise<unknown>, awaitsProgram: () => boolean): void {
-    const task = { number: this.begun++, ended, awaitsProgram };
-    const remove = () => this.tasks.delete(task);
-    this.tasks.add(task);
+  addTask(task: Task, ended: Promise<unknown>, awaitsProgram: () => boolean): void {
+    const one = { task, number: this.begun++, sections: this.sections, ended, awaitsProgram };
+    const remove = () => this.running.delete(one);
+    this.running.add(one);
     ended.then(remove, remove);
   }
 
-  /** Waits for the writes so far, and for the tasks from this number on; null if none is pending. */
-  ended(firstTask: number): Promise<unknown> | null {
+  /** Waits for the writes so far, and for the tasks of the section; null if none is pending. */
+  ended(section: Section): Promise<unknown> | null {
     const writes = this.writesEnded();
-    const tasks = [...this.tasks].filter(({ number }) => number >= firstTask);
-    return tasks.length === 0 ? writes : Promise.all([writes, this.tasksEnded(tasks)]);
+    const own = [...this.running].filter(({ number, sections }) =>
+      section.hasFunction ? sections.includes(section) : number >= section.firstTask,
+    );
+    return own.length === 0 ? writes : Promise.all([writes, this.tasksEnded(own, section)]);
   }
 
   private writesEnded(): Promise<unknown> | null {
@@ -83,12 +131,14 @@ export class PendingWork {
     return all;
   }
 
-  private async tasksEnded(tasks: readonly Task[]): Promise<void> {
-    const ended = Promise.allSettled(tasks.map((task) => task.ended));
-    for (let programMs = 0; !(await this.timers.waitFor(ended, CHECK_MS)); ) {
-      if (tasks.some((task) => this.tasks.has(task) && !task.awaitsProgram())) continue;
-      programMs += CHECK_MS;
-      if (this.lockWaits > 0 || programMs >= PROGRAM_MS_MAX) return;
+  private async tasksEnded(own: readonly Running[], { hasFunction }: Section): Promise<void> {
+    const ended = Promise.allSettled(own.map((one) => one.ended));
+    const untilMs = this.now() + (hasFunction ? PROGRAM_MS_MAX : 0);
+    while (!(await this.timers.waitFor(ended, CHECK_MS))) {
+      const left = own.filter((one) => this.running.has(one));
+      if (this.now() < untilMs || !left.every((one) => one.awaitsProgram())) continue;
+      if (hasFunction) for (const { task } of left) task.isLate = true;
+      return;
     }
   }
 }

@@ -1,5 +1,6 @@
 import type { Caller } from './caller.ts';
 import { isOutage } from './outage.ts';
+import type { Section } from './pending-work.ts';
 
 /** The pause between two rounds of retries. A test cluster lets time pass for up to 1.1 s after a
  *  command, and would never come to rest with a shorter pause. */
@@ -71,16 +72,15 @@ export class Releases {
   /**
    * Like `release`, but after the work that may belong to the lock. In an outage, they share one timeout.
    * @param unprotected `pendingChanges` when the lock was taken. Only later changes belong to the lock
-   * @param firstTask `PendingWork.nextTask` when the lock was taken
    */
   releaseAfterWork(
     key: Releasable,
     unprotected: Promise<void> | null,
-    firstTask: number,
+    section: Section,
   ): Promise<boolean> {
     const { caller } = this;
     const changes = this.pendingChanges === unprotected ? null : this.afterChanges();
-    const work = caller.work.ended(firstTask);
+    const work = caller.work.ended(section);
     if (changes === null && work === null) return this.release(key);
     const { nowMs, unsent } = caller;
     return caller

@@ -10,7 +10,7 @@ import { Hash } from '../collections/hash.ts';
 import { List } from '../collections/list.ts';
 import { SetOf } from '../collections/set.ts';
 import { SortedSet } from '../collections/sorted-set.ts';
-import { Caller, CLOSED, countIn, type DatabaseHost } from '../context/caller.ts';
+import { Caller, CLOSED, type DatabaseHost } from '../context/caller.ts';
 import { asBytes, asText, textOrBytes, withText } from '../context/codec.ts';
 import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import type { KnownInput, WithSchema } from '../context/schema.ts';
@@ -285,11 +285,10 @@ export class Database extends Values<string> {
     return await LeaderWatch.open(this.caller, name, options);
   }
 
-  /** Sends a message to all subscribers of the channel.
-   *  @returns how many there are at the leader and at gateways. Those at a follower get it uncounted */
-  async publish(channel: string, message: Plain): Promise<number> {
+  /** Sends a message to all subscribers of the channel. */
+  async publish(channel: string, message: Plain): Promise<void> {
     const args = [argumentOf(channel, 'the channel'), argumentOf(message, 'the message')];
-    return countIn(await this.caller.ask(['PUBLISH', ...args]));
+    await this.caller.command(['PUBLISH', ...args]);
   }
 
   /** Subscribes to the messages of `publish`. Resolves once no later message can be missed. */

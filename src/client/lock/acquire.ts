@@ -78,9 +78,6 @@ class Acquisition {
     const { caller, key, wanted } = this;
     const place = { signal: wanted.signal, untilMs: this.untilMs };
     const queue = LockQueue.join(caller, nameOf(wanted.key), place);
-    // A candidate of an election waits in the background, so no task waits with it.
-    const waits = wanted.onAttempt === undefined ? 1 : 0;
-    caller.work.lockWaits += waits;
     try {
       if (queue.isBusy && wanted.waitMs > 0) await queue.untilFirstAttempt(place);
       // The only attempt must not overtake this client's own release.
@@ -108,7 +105,6 @@ class Acquisition {
         ? inDoubt(wanted.name, thrown)
         : thrown;
     } finally {
-      caller.work.lockWaits -= waits;
       queue.leave(place);
     }
   }

@@ -1,5 +1,6 @@
 import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
+import type { Section } from '../context/pending-work.ts';
 import { LockLostError } from '../errors.ts';
 import type { InContext } from '../reports.ts';
 import { Keeper, type Kept } from './keeper.ts';
@@ -48,8 +49,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   private readonly inContext: InContext;
   /** The changes of held keys that were pending when the lock was taken. It doesn't protect them. */
   private readonly unprotected: Promise<void> | null;
-  /** The first transaction or update that began while the lock was held. */
-  private readonly firstTask: number;
+  readonly section: Section;
   private readonly keeper: Keeper;
   readonly ttlMs: number;
   /** Whether the lock is still renewed. */
@@ -84,7 +84,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     this.signal = checkedOnUse(this.abort.signal, () => this.check());
     this.inContext = caller.client.transport.reports?.captureContext?.() ?? ((run) => run());
     this.unprotected = caller.releases.pendingChanges;
-    this.firstTask = caller.work.nextTask;
+    this.section = caller.work.beginSection();
     this.keeper = Keeper.of(caller);
     this.keeper.add(this, this.lease.nextCheckAtMs(host.leaseClock.now()));
     activity.begin('lock');
@@ -122,7 +122,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     const reason = new LockLostError('the lock was released');
     const { releases } = this.caller;
     return this.releaseWith(reason, () =>
-      releases.releaseAfterWork(this.key, this.unprotected, this.firstTask),
+      releases.releaseAfterWork(this.key, this.unprotected, this.section),
     );
   }
 

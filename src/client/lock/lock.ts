@@ -145,7 +145,9 @@ export function withLock<R>(
 ): Promise<R> {
   return caller.activity.during('lock', async () => {
     const holding = await take(caller, name, options);
-    const returned = caller.activity.during('holder', async () => await run(new Lock(holding)));
+    const returned = caller.activity.during('holder', () =>
+      caller.work.inside(holding.section, () => run(new Lock(holding))),
+    );
     await returned.catch(() => {});
     const loss = await lossAtEnd(caller, holding);
     const result = await returned;

@@ -87,9 +87,12 @@ export class Handshake {
   /** The commands to send. They may contain a password, so they aren't kept. */
   requests(): readonly Uint8Array[] {
     const { address, gateway } = this.route;
-    if (gateway === null) return this.expect(this.asksFirst ? [['plain', PING]] : this.setup());
-    const toMember = encodeRequest(['GATEWAY', TO_MEMBER, formatAddress(address)]);
-    return this.expect([['route', toMember], ...this.setup()]);
+    if (gateway !== null)
+      return this.expect([
+        ['route', encodeRequest(['GATEWAY', TO_MEMBER, formatAddress(address)])],
+      ]);
+    // A full node knows this first command, and keeps a place for it.
+    return this.expect(this.asksFirst ? [['plain', CAPABILITIES]] : this.setup());
   }
 
   private expect(requests: readonly Request[]): readonly Uint8Array[] {
@@ -115,7 +118,8 @@ export class Handshake {
       return { kind: 'refused', text: reply.text };
     if (step === 'route' && reply.kind === 'error')
       return { kind: 'not-relayed', text: reply.text };
-    if (step === 'plain') return { kind: 'send', requests: this.expect(this.setup()) };
+    if (step === 'route' || step === 'plain')
+      return { kind: 'send', requests: this.expect(this.setup()) };
     if (step === 'kind' && isFromGateway(reply)) this.route.onGateway!();
     if (step === 'identity') return this.identify(reply);
     if (step === 'session') this.sessions!.opened(reply);

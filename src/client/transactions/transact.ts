@@ -2,6 +2,7 @@ import { nameOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { AwaitProgram } from '../context/keyed-mutex.ts';
 import { isOutage } from '../context/outage.ts';
+import { Task } from '../context/pending-work.ts';
 import { ConflictError, withKey } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { RETRIES_MAX, retryPauseMs } from './retry.ts';
@@ -51,12 +52,13 @@ interface Called<T> {
 export function transact<T>(caller: Caller, transaction: Transaction<T>): Promise<T> {
   const tries = new Tries(caller, transaction);
   const ended = caller.transaction(() => tries.untilCommitted());
-  if (!transaction.isBackground) caller.work.addTask(ended, () => tries.awaitsProgram);
+  if (!transaction.isBackground) caller.work.addTask(tries.task, ended, () => tries.awaitsProgram);
   return ended;
 }
 
 /** The tries of one transaction. */
 class Tries<T> {
+  readonly task = new Task();
   private readonly caller: Caller;
   private readonly transaction: Transaction<T>;
   /** The run that may still commit; null if the function must be called. */
@@ -99,7 +101,7 @@ class Tries<T> {
     const run = new TransactionRun(caller, transaction.method);
     this.last = run;
     this.open = { run, returned: transaction.body(run) };
-    const result = await finish(transaction, this.open, () => {});
+    const result = await finish(transaction, this.open, this.task, () => {});
     if (result !== null || !run.requiresLocks) return result;
     // An open run keeps its locks, so it must not queue after a transaction that waits for them.
     const repeated = await this.retry(null);
@@ -133,7 +135,7 @@ class Tries<T> {
         this.open = { run: next, returned: awaitProgram(body(next)) };
       }
       const { run } = this.open;
-      const result = await finish(transaction, this.open, () => {
+      const result = await finish(transaction, this.open, this.task, () => {
         if (!hasPaused || !run.hasWrites) return;
         readAhead = readAtOnce(caller, method, run.keys);
         // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
@@ -168,6 +170,7 @@ class Tries<T> {
 async function finish<T>(
   { commit = (run) => run.commit() }: Transaction<T>,
   { run, returned }: Called<T>,
+  task: Task,
   onSent: () => void,
 ): Promise<Result<T>> {
   let value: T;
@@ -180,6 +183,7 @@ async function finish<T>(
     return null;
   }
   await run.seal();
+  if (run.hasWrites) task.check();
   const committed = commit(run);
   onSent();
   return (await committed) ? { value } : null;

@@ -2,8 +2,21 @@ import { Queue } from '../../base/queue.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
 import type { Account } from '../../kv/access/users.ts';
 
-/** The most changes of users that are remembered. */
-const CHANGES_MAX = 4096;
+/** The memory for former permissions. It suffices for over 1,000 changes of users with few rules. */
+const BYTES_MAX = 8 * 1024 * 1024;
+/** Roughly what compiled permissions take, and what each rule and each of its characters add. */
+const BYTES_OF = { change: 1024, rule: 256, character: 16 };
+
+function bytesOf({ before, name }: UserChange): number {
+  const { channels = [], commands = [], keys = [], passwords = [] } = before?.user ?? {};
+  return [
+    name,
+    ...channels,
+    ...commands,
+    ...passwords,
+    ...keys.map(({ pattern }) => pattern),
+  ].reduce((sum, { length }) => sum + BYTES_OF.rule + length * BYTES_OF.character, BYTES_OF.change);
+}
 
 interface UserChange {
   readonly index: number;
@@ -18,10 +31,12 @@ export class EarlierUsers {
   private readonly changes = new Queue<UserChange>();
   /** The last entry whose changes aren't remembered. */
   private forgotten = 0;
+  private bytes = 0;
 
   /** Forgets all changes. These are the users after that entry. */
   restartAt(index: number, accounts: ReadonlyMap<string, Account>): void {
     while (this.changes.length > 0) this.changes.shift();
+    this.bytes = 0;
     this.accounts = accounts;
     this.forgotten = index;
   }
@@ -34,7 +49,12 @@ export class EarlierUsers {
       if (old?.version === version) continue;
       const before = old?.permissions.user.isOn === true ? old.permissions : null;
       this.changes.push({ index, name, before });
-      if (this.changes.length > CHANGES_MAX) this.forgotten = this.changes.shift()!.index;
+      this.bytes += bytesOf({ index, name, before });
+    }
+    while (this.bytes > BYTES_MAX) {
+      const oldest = this.changes.shift()!;
+      this.bytes -= bytesOf(oldest);
+      this.forgotten = oldest.index;
     }
     this.accounts = accounts;
   }

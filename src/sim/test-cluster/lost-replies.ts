@@ -1,5 +1,6 @@
 import { Answer, type PendingCall } from '../../client/calls/answer.ts';
 import type { Client, ClientOptions } from '../../client/client.ts';
+import type { AsyncContext } from '../../client/context/async-context.ts';
 import { queueOfKey } from '../../client/jobs/queue-layout.ts';
 import { FINISH, HELD_BY, PUT_BACK, RENEW, TAKE } from '../../client/jobs/queue-scripts.ts';
 import { SCHEDULE_SCRIPTS } from '../../client/jobs/schedule.ts';
@@ -18,13 +19,6 @@ import { CountedClient, isLockValue, type PendingCalls } from './pending-calls.t
  * The function may also cause its write indirectly, as by a request to the program's HTTP server. So until
  * it sends a command itself, any command counts that isn't background work of the library.
  */
-
-/** A value that follows asynchronous calls, as in Node's `AsyncLocalStorage`. */
-export interface AsyncContext {
-  run<T>(store: unknown, call: () => T): T;
-  getStore(): unknown;
-  disable(): void;
-}
 
 /** The context of handlers, and of the timers of all clients. */
 const BACKGROUND = Symbol('background');

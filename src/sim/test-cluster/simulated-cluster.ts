@@ -1,6 +1,7 @@
 import { nodeId } from '../../base/log/ids.ts';
 import { checkedOptions, duration, flag } from '../../client/checks/option-check.ts';
 import { databaseNumber } from '../../client/cluster-url.ts';
+import type { AsyncContext } from '../../client/context/async-context.ts';
 import type { DatabaseHost } from '../../client/context/caller.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';
 import { type Duration, msOf } from '../../client/duration.ts';
@@ -15,7 +16,7 @@ import { SimProcess } from '../platform/process.ts';
 import { Scheduler } from '../platform/scheduler.ts';
 import { WORLD_BEGAN_MS } from '../platform/wall-clock.ts';
 import { ClusterNode } from './cluster-node.ts';
-import { type AsyncContext, LossyClient, LostReplies } from './lost-replies.ts';
+import { LossyClient, LostReplies } from './lost-replies.ts';
 import { PendingCalls } from './pending-calls.ts';
 
 /** The options of `testCluster`. */
@@ -154,7 +155,7 @@ export class SimulatedCluster {
       reads: 'index',
       deadlineMs,
     });
-    const { newAbort, realTimer, warn } = this.host;
+    const { newAbort, newAsyncContext, realTimer, warn } = this.host;
     // A simulated cluster has no real background work, so nothing needs to keep the process alive.
     const keepRunning = () => () => {};
     let owners = 0;
@@ -164,6 +165,7 @@ export class SimulatedCluster {
       leaseClock: clock,
       cluster: this,
       newAbort,
+      newAsyncContext,
       realTimer,
       warn,
       keepRunning,

@@ -301,11 +301,19 @@ describe('every public method', () => {
   });
 });
 
-describe('publish', () => {
+describe('PUBLISH', () => {
   it('returns the number of receivers', async () => {
     const db = untyped(await start());
-    assert.equal(await db.publish('news', 'a'), 0);
+    assert.equal(await db.call('PUBLISH', 'news', 'a'), 0);
     await db.subscribe('news');
-    assert.equal(await db.publish('news', 'b'), 1);
+    assert.equal(await db.call('PUBLISH', 'news', 'b'), 1);
+  });
+});
+
+describe('a method with any number of values', () => {
+  it('refuses to be the callback of forEach', async () => {
+    const list = untyped(await start()).list('list');
+    await refuses(() => ['a'].map(list.push, list)[0], /Write list\.push\(\.\.\.values\)/);
+    assert.equal(await list.push('a', 0, ['b']), 3);
   });
 });

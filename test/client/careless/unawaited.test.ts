@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { settlable } from '../../../src/base/settlable.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from '../database/one-node.ts';
 import { worlds } from '../test-world.ts';
@@ -71,6 +72,39 @@ describe('the release of a lock', () => {
       for await (const { event, key } of feed) if (events.push(`${event} ${key}`) === 3) break;
       assert.deepEqual(events, [`set ${i}:lock`, `set ${i}:data`, `del ${i}:lock`], String(write));
     }
+  });
+
+  it('makes a transaction of withLock fail that is still running', { skip: slow }, async () => {
+    const db: Untyped = node.connect();
+    const go = settlable<void>();
+    let late: Promise<unknown>[] = [];
+    await db.withLock('late:lock', async () => {
+      await db.get('late:other');
+      late = [
+        db.transaction((tx: Untyped) => go.promise.then(() => tx.set('late:a', 1))),
+        db.map('late:', { schema: (value: unknown) => go.promise.then(() => value) }).set('b', 1),
+      ];
+    });
+    go.resolve();
+    await Promise.all(late.map((one) => assert.rejects(one, { code: 'LOCK_LOST' })));
+    assert.deepEqual(await db.getMany(['late:a', 'late:b']), [null, null]);
+  });
+
+  it("neither waits for an unrelated transaction's function, nor makes it fail", async () => {
+    const world = await start();
+    const db = untyped(world);
+    const [holds, leave, go] = [settlable<void>(), settlable<void>(), settlable<void>()];
+    const locked = db.withLock('a', () => [holds.resolve(), leave.promise][1]);
+    const lock = await db.lock('b');
+    await holds.promise;
+    const unrelated = db.transaction((tx: Untyped) => go.promise.then(() => tx.set('key', 1)));
+    const sinceMs = world.cluster.now();
+    leave.resolve();
+    await Promise.all([locked, lock.release()]);
+    assert.ok(world.cluster.now() - sinceMs < 100);
+    go.resolve();
+    await unrelated;
+    assert.equal(await db.get('key'), '1');
   });
 
   it("doesn't wait for a transaction that waits for the lock, or for a pop", {

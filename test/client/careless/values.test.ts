@@ -272,3 +272,21 @@ describe('an update whose schema hides stored data', () => {
     assert.deepEqual(world.warnings, []);
   });
 });
+
+describe('an update whose schema masks, rounds or limits a field', () => {
+  it('keeps the stored value, unless the function changes the field', async () => {
+    const db = untyped(await start());
+    const stored = { n: 1, card: '4111111111111234', price: 19.49, scores: [5000, 7] };
+    const schema = (value: typeof stored) => ({
+      n: value.n,
+      card: `****${value.card.slice(-4)}`,
+      price: Math.round(value.price),
+      scores: value.scores.map((score) => Math.min(score, 100)),
+    });
+    await db.set('a', JSON.stringify(stored));
+    await db.map('', { schema }).update('a', (old: object) => ({ ...old, n: 2 }));
+    assert.deepEqual(JSON.parse(await db.get('a')), { ...stored, n: 2 });
+    await db.map('', { schema }).update('a', (old: object) => ({ ...old, price: 25 }));
+    assert.deepEqual(JSON.parse(await db.get('a')), { ...stored, n: 2, price: 25 });
+  });
+});

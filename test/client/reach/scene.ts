@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { defaultLimits, type Limits } from '../../../src/base/limits.ts';
 import { Client, type ClientOptions } from '../../../src/client/client.ts';
@@ -103,6 +104,7 @@ export class Scene {
       newOwner: () => `${name}:${++owners}`,
       leaseClock: clock,
       newAbort: () => new AbortController(),
+      newAsyncContext: () => new AsyncLocalStorage(),
       warn: () => {},
       keepRunning: () => () => {},
     };

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { NEW_USER } from '../../../src/kv/access/user.ts';
 import { FORGOTTEN } from '../../../src/protocol/deliveries.ts';
 import { GATEWAY_CLIENT_ID_MIN } from '../../../src/protocol/gateway.ts';
+import { EarlierUsers } from '../../../src/service/messages/earlier-users.ts';
 import { PROBE } from '../../gateway/probe.ts';
 import { show, World } from '../../replica/world.ts';
 
@@ -52,4 +54,23 @@ describe('a replay of messages', () => {
       assert.match(replayed(before, after, subscription), /^\+OK,.*secret/s);
     });
   }
+});
+
+describe('the former permissions of users', () => {
+  /** Whether the first of so many changes of one user is still known. */
+  function remembers(changes: number, patterns: number): boolean {
+    const keys = Array.from({ length: patterns }, (_, i) => ({ pattern: `tenant:${i}:*` }));
+    const accountsAt = (version: number) =>
+      new Map([
+        ['ann', { version, permissions: { user: { ...NEW_USER, isOn: true, keys } } }],
+      ]) as never;
+    const earlier = new EarlierUsers();
+    earlier.restartAt(0, accountsAt(0));
+    for (let index = 1; index <= changes; index++) earlier.applied(index, accountsAt(index));
+    return earlier.everySince(0, 'ann', () => true);
+  }
+
+  it('are limited by their size, not by their number', () => {
+    assert.deepEqual([remembers(1000, 5), remembers(100, 500)], [true, false]);
+  });
 });

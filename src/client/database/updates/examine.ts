@@ -11,6 +11,7 @@ import { type Fields, groupBy, isFields, isSame, opaquesIn, type Tree } from './
  *     the output lacks a field    the output changes without it         consumed, otherwise stripped
  *     a field is added or changed its output doesn't read back as such  transformed
  *     a field is changed          nonsense gives the same output        caught
+ *     a text or number is changed a similar one is changed too          lossy
  *     a list has lost items       none                                  caught, unless transformed
  *     a list's items can't be     none                                  unpaired, if they have stripped
  *       matched with stored ones                                        fields
@@ -45,6 +46,7 @@ export async function examine(parse: Parse, stored: Tree, output: Tree): Promise
     await findConsumed(old, probe);
     const fields = await findTransformed(old, probe);
     await findCaught(old, fields, probe);
+    await findLossy(old, fields, probe);
     // A fallback for a whole object looks like defaults and stripped fields.
     const objects = new Set(old.converted.map(({ parent }) => parent));
     const isOpen = (part: Origin) => part.keeps !== 'transformed';
@@ -186,5 +188,27 @@ async function findCaught(old: OldValue, fields: readonly Origin[], probe: Probe
       caught.every(({ stored }) => typeof stored === 'number' && stored < fallback);
     if (isRaised && (await fallsBack(fallback + 1)) && (await fallsBack(fallback - 1))) continue;
     for (const field of caught) old.noteKept(field, 'caught');
+  }
+}
+
+const bareText = (leaf: Tree): string => String(leaf).trim().toLowerCase();
+
+/** Whether a text or number has changed in more than its type, its case and the space around it. A whole
+ *  number that has risen is taken for a version. */
+function mayBeLossy({ keeps, output, stored }: Origin): boolean {
+  const isVersion =
+    Number.isInteger(stored) && 0 <= Number(stored) && Number(stored) < Number(output);
+  const areLeaves = [stored, output].every((one) => ['string', 'number'].includes(typeof one));
+  return keeps === null && areLeaves && !isVersion && bareText(stored) !== bareText(output);
+}
+
+/** A migration replaces the values that it knows. Rounding, masking or a limit changes similar ones too. */
+async function findLossy(old: OldValue, fields: readonly Origin[], probe: Probe): Promise<void> {
+  for (const group of byField(fields.filter(mayBeLossy))) {
+    const field = group[0]!;
+    const similar = typeof field.stored === 'number' ? field.stored + 1 : `${field.stored}1`;
+    const read = await probe.read([replace(field, similar)]);
+    if (read === REJECTED || bareText(partAt(read, field)) === bareText(similar)) continue;
+    for (const one of group) old.lossy.add(one);
   }
 }

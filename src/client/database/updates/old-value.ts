@@ -74,6 +74,8 @@ export class OldValue {
   readonly reduced: Origin[] = [];
   /** The fields that the schema has added or changed, and the lists that it has sorted or filtered. */
   readonly converted: Origin[] = [];
+  /** The converted fields whose output has lost something, as by rounding or masking. */
+  readonly lossy: Set<Origin> = new Set();
   /** The parts that keep their stored form. */
   readonly kept: Origin[] = [];
   /** The lists whose objects were paired by their order. */

@@ -142,7 +142,8 @@ export class SchemaUpdate<T> {
     throw this.refusal(
       `it would lose the stored ${named}, which its schema hides. Mutate or spread the objects that you ` +
         'get, or use a schema that keeps unknown fields, such as z.looseObject, without a fallback or ' +
-        'filter. To overwrite hidden data, use set().',
+        'filter. A new object without an id may be a rebuilt one, so remove and add in two updates. ' +
+        'To overwrite hidden data, use set().',
     );
   }
 
@@ -154,11 +155,12 @@ export class SchemaUpdate<T> {
       this.draft(value, { ...draft.omitted, [kind]: new Set(omitted) });
     let best = await this.draft(value, {
       consumed: names.consumed,
+      lossy: NONE,
       caught: NONE,
       moved: NONE,
       stripped: NONE,
     });
-    for (const kind of ['consumed', 'caught', 'moved', 'stripped'] as const) {
+    for (const kind of ['lossy', 'consumed', 'caught', 'moved', 'stripped'] as const) {
       if (best.errors === 0 || names[kind].size === 0) continue;
       // A schema that renames fields needs the consumed ones, unless their output was removed.
       const adds = kind === 'consumed';

@@ -15,8 +15,9 @@ import {
 } from './tree.ts';
 
 /** The stored data that an update can keep or leave out, by the names of its fields. `moved` are the
- *  stripped fields of objects that are now in another field or list, whose schema may be stricter. */
-export type Kind = 'stripped' | 'moved' | 'consumed' | 'caught';
+ *  stripped fields of objects that are now in another field or list, whose schema may be stricter.
+ *  `lossy` are the fields whose output has lost something, as by rounding or masking. */
+export type Kind = 'stripped' | 'moved' | 'consumed' | 'caught' | 'lossy';
 export type Omitted = Readonly<Record<Kind, ReadonlySet<string>>>;
 
 /** The origins at one place, by their output. It has none where one output has several stored forms. */
@@ -46,6 +47,7 @@ export class StoredForms {
       moved: old.stripped,
       consumed: new Set(consuming.flatMap(({ consumed }) => consumed)),
       caught: new Set(old.kept.filter(({ keeps }) => keeps !== 'transformed').map(fieldOf)),
+      lossy: new Set([...old.lossy].map(fieldOf)),
     };
     this.transformed = byPlace(kept.get('transformed') ?? [], (origins) =>
       indexOf(origins, textOf, ({ stored }) => stored),
@@ -64,7 +66,7 @@ export class StoredForms {
 
   /** The value with the stored forms of its unchanged fields. @param written gets their origins */
   inputFor(value: NewValue, omitted: Omitted, written: Set<Origin>): Tree {
-    const { converted, root } = this.old;
+    const { converted, lossy, root } = this.old;
     const convert = (
       tree: Tree,
       before: Origin | undefined,
@@ -80,14 +82,15 @@ export class StoredForms {
       const isKept =
         origin?.keeps === 'caught' || origin?.keeps === 'unpaired'
           ? (isOld || origin.keeps === 'unpaired') && !omitted.caught.has(fieldOf(origin))
-          : origin?.keeps;
+          : origin?.keeps ||
+            (origin !== undefined && lossy.has(origin) && !omitted.lossy.has(fieldOf(origin)));
       const form = isKept ? origin : lookUp(this.transformed.get(place), tree);
       if (form !== undefined && value.isUnchanged(form, tree)) {
         written.add(form);
         return form.stored;
       }
       if (isList(tree)) {
-        const olds = place.hidesData ? plainItems(tree, origin) : [];
+        const olds = place.hidesData || lossy.size > 0 ? plainItems(tree, origin) : [];
         return tree.map((item, i) => convert(item, olds[i], place.find(i), isMoved, isOld));
       }
       if (!isFields(tree)) return tree;
@@ -106,7 +109,7 @@ export class StoredForms {
 }
 
 const fieldOf = ({ name, parent }: Origin): string =>
-  typeof name === 'string' ? name : fieldOf(parent!);
+  typeof name === 'string' || parent === null ? String(name) : fieldOf(parent);
 
 function byPlace(
   origins: readonly Origin[],
