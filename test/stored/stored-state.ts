@@ -23,7 +23,7 @@ export function stateIn(...paths: readonly string[]): Promise<StateMachine> {
   );
 }
 
-/** The hash of all keys, and everything else that a snapshot has, such as sessions and the change feed. */
+/** The hash of all keys, and the other parts of a snapshot, such as sessions and the change feed. */
 export function digestOf(machine: StateMachine) {
   // The change feed is several parts with one tag. Where it is split depends on the node's buffers.
   const hashes = new Map<number, Hash>();

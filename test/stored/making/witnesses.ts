@@ -113,7 +113,7 @@ const stepsLeftBy =
 const costOf = (lua: string, stepsMax = 4096): Witness =>
   withSetting('script-steps-max', stepsMax, stepsLeftBy(lua, stepsMax));
 
-/** At feature level 7, counting the bits of one byte costs as much as the whole string, but takes no time. */
+/** At feature level 7, counting the bits of one byte costs as much as the whole string, but is quick. */
 const IDLE_AT_LEVEL_7 = `for i = 1, n / 32768 do redis.call('BITCOUNT', 'big', 0, 0) end
   for i = 1, n % 32768 do end`;
 const costAtLevel7 = (lua: string): Witness =>
@@ -149,6 +149,7 @@ export const MEMORY_RULES: readonly (keyof Rules)[] = ['boundedScripts', 'fullMe
 
 export const WITNESSES: { readonly [Rule in keyof Rules]?: Witness } = {
   readingBitfields: asUser('+@all %R~bits ~@', replyTo('BITFIELD bits GET u8 0')),
+  feedsBeginWithPermission: asUser('+@all ~@', effectOf('SET @ 1')),
   markedResults: (writer, key) => inSession(writer, `SETRANGE ${key} 99999999 x`),
   followerSessionIds: (writer, key) => inSession(writer, `INCR ${key}`, FOLLOWER),
   orderedSessions: (writer, key) => inSession(writer, `INCR ${key}`, ORDERED),
@@ -161,6 +162,9 @@ export const WITNESSES: { readonly [Rule in keyof Rules]?: Witness } = {
       ...ids.map((id) => `ONCE ${id} 2 ACK 1 INCR ${key}`),
     ]);
   }),
+  longOrderedReplies: withBig((writer, key) =>
+    inSession(writer, transaction(`INCR ${key}`, ...repeated(6, 'GET big')), ORDERED),
+  ),
   completeKeyEvents: effectOf(
     'HSET @ a 1 b 2',
     'HSETEX @ PXAT 1 FIELDS 1 a 3',
@@ -191,6 +195,15 @@ export const WITNESSES: { readonly [Rule in keyof Rules]?: Witness } = {
     'SORT @ BY nosort BY @:* STORE @:sorted',
   ),
   roundsScaledDistances: replyTo('GEOADD @:places 0 0 a 112.543 10 b', 'GEODIST @:places a b FT'),
+  loginAdvice: replyTo(transaction('CONFIG SET requirepass secret')),
+  wholeSetPops: after(
+    numbers(20).map((n) => script(`redis.call('SADD', '@:set', string.rep('x', 10 ^ 6) .. ${n})`)),
+    effectOf(
+      'SPOP @:set 19',
+      script("redis.call('SET', '@', redis.call('SCARD', '@:set'))"),
+      'DEL @:set',
+    ),
+  ),
 
   exactMaxmemory: after(['SET @ long'], withSetting('maxmemory', 1, effectOf('SET @ tiny'))),
   maxmemoryMargin: after(
