@@ -46,3 +46,7 @@ export function takesPaths({ group, usage }: CliCommand): boolean {
 export function dataSyntax({ group, name, usage }: CliCommand): string {
   return group === 'data' && name !== 'prompt' ? usage : '';
 }
+
+/** The syntax of the arguments that are data, which may look like flags; empty if there are none. */
+export const parsedSyntax = (command: CliCommand): string =>
+  command.name === 'explain' ? 'COMMAND [ARGUMENT …]' : dataSyntax(command);

@@ -19,7 +19,7 @@ import {
   parseArguments,
 } from './arguments/arguments.ts';
 import { commandPosition, isFlag } from './arguments/command-position.ts';
-import { type CliCommand, type CommandArguments, dataSyntax, takesPaths } from './command.ts';
+import { type CliCommand, type CommandArguments, parsedSyntax, takesPaths } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
 import { commandHelp, dataOverview, overview } from './help.ts';
 import { asCliError } from './output/client-errors.ts';
@@ -142,7 +142,7 @@ function argumentsOf(
   argv: readonly Argument[],
   specs: readonly OptionSpec[],
 ): ParsedArguments {
-  const syntax = dataSyntax(command);
+  const syntax = parsedSyntax(command);
   try {
     return parseArguments(argv, specs, syntax);
   } catch (error) {

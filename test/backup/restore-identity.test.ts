@@ -130,7 +130,14 @@ describe('a restored cluster', { skip: slow }, () => {
     const backup = fileOf(backupOf([['a', '1']]));
     const inHours = (hours: number) =>
       `--token=${new Date(Date.now() + hours * 3_600_000).toISOString()}`;
-    for (const flags of [[], ['--above=0'], ['--token=again'], [inHours(-24)], [inHours(1)]]) {
+    for (const flags of [
+      [],
+      ['--above=0'],
+      ['--token=again'],
+      [inHours(-24)],
+      [inHours(1)],
+      [inHours(1), '--above=0'],
+    ]) {
       const data = newFolder();
       const { code, err } = await runDkvs([
         'restore',

@@ -25,10 +25,7 @@ describe('an export that was cut off', () => {
       assert.equal((await dryRun(whole)).code, 0);
       for (let length = 0; length < Math.max(1, whole.length - 1); length++) {
         const { code } = await importInto(newKv(), whole.subarray(0, length), '--skip');
-        // Without its mark, a part of the first line is only an invalid line, of which nothing is set.
-        const isInFirstLine = length > 0 && length < whole.indexOf('\n');
-        if (isInFirstLine) assert.notEqual((await dryRun(whole.subarray(0, length))).code, 0);
-        else assert.notEqual(code, 0, `${length}`);
+        assert.notEqual(code, 0, `${length}`);
       }
     });
   }

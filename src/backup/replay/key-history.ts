@@ -25,6 +25,8 @@ export interface HistoryQuery extends Selection {
 export interface HistorySummary {
   /** Descriptions of the ranges of entries that were searched. */
   readonly ranges: readonly string[];
+  /** The entries after which the source has a gap, so that changes may be missing. */
+  readonly gapsAfter: readonly Index[];
   /** The other databases in which such a key was changed. */
   readonly otherDatabases: readonly number[];
   readonly report: SkipReport;
@@ -63,6 +65,7 @@ export async function searchHistory(
     since === null ? 0 : ((await startBefore(source, justBefore(since), monitor))?.index ?? 0);
   const spans = source.spans.filter(({ last }) => last >= from && last <= end.span.last);
   const ranges: string[] = [];
+  const gapsAfter: Index[] = [];
   const others = new Set<number>();
   for (const span of spans) {
     const isLast = span === end.span;
@@ -83,12 +86,14 @@ export async function searchHistory(
     for (const database of search.otherDatabases) others.add(database);
     if (search.first > 0)
       ranges.push(rangeText(search.first, last.index, search.firstMs, machine.clockMs));
-    if (!isLast)
-      monitor.note(
-        `warning: ${source.name} has a gap after entry ${span.last}, so changes may be missing`,
-      );
+    if (!isLast) gapsAfter.push(span.last);
   }
-  return { ranges, otherDatabases: [...others].sort((a, b) => a - b), report: skipper.report };
+  return {
+    ranges,
+    gapsAfter,
+    otherDatabases: [...others].sort((a, b) => a - b),
+    report: skipper.report,
+  };
 }
 
 function justBefore(point: Point): Point {

@@ -102,14 +102,16 @@ function checkNoFlagAmongData(
   data: ReadonlySet<Word>,
   syntax: string,
 ): void {
-  if (syntax === '' || syntax.startsWith('SUBCOMMAND')) return;
+  if (syntax === '') return;
+  /** How many words name what runs, and so come before the data. */
+  const names = /^(SUB)?COMMAND /.test(syntax) ? 1 : 0;
   const options: readonly string[] = syntax.replace(/^[^[]*/, '').match(/\b[A-Z]+\b/g) ?? [];
   const given: string[] = [];
   let between: Flag | null = null;
   for (const item of words) {
     if (item.isAfterDashes) return;
     if (item.flag !== null && item.flag.name !== STDIN && !data.has(item)) {
-      if (given.length > 0) between ??= item.flag;
+      if (given.length > names) between ??= item.flag;
       continue;
     }
     const isOption = isArgumentDue(syntax, given) && options.includes(textOf(item));

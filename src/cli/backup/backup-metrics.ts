@@ -10,12 +10,12 @@ const FILE_BYTES_MAX = 65_536;
 
 /**
  * Records in `--metrics-file` that a backup has begun, so that an alert also notices one that hangs or is
- * killed. A problem with this file never fails the backup.
- * @returns a function that records the backup's success
+ * killed. A problem with this file never prevents the backup.
+ * @returns a function that records the backup's success, and returns false if it can't
  */
-export function beginBackupMetrics(settings: Settings, io: Io): () => void {
+export function beginBackupMetrics(settings: Settings, io: Io): () => boolean {
   // A variable or a settings file may be shared with the archiver, and name its file.
-  if (!settings.isTyped('metrics-file')) return () => {};
+  if (!settings.isTyped('metrics-file')) return () => true;
   const path = settings.text('metrics-file');
   const startSeconds = Math.floor(Date.now() / 1000);
   const record = (isDone: boolean) => {
@@ -45,7 +45,7 @@ export function beginBackupMetrics(settings: Settings, io: Io): () => void {
       return false;
     }
   };
-  return record(false) ? () => void record(true) : () => {};
+  return record(false) ? () => record(true) : () => false;
 }
 
 /** 0 if no backup has succeeded; null if the file has other content. @throws what node:fs throws */

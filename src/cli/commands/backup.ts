@@ -95,7 +95,7 @@ export const command: CliCommand = {
     try {
       const backup = await readState(target, settings, io);
       await target.publish();
-      recordSuccess();
+      const code = recordSuccess() ? ExitCode.Ok : ExitCode.Other;
       const { snapshot, blocks, state, node } = backup;
       const { index, term, id, bytes } = snapshot;
       const { revision, count: keys } = state;
@@ -104,14 +104,14 @@ export const command: CliCommand = {
         const { clusterId } = configurationOf(snapshot);
         const facts = { file, index, term, id, bytes, blocks, keys, revision, clusterId, node };
         io.stdout.write(`${JSON.stringify({ ...facts, tookMs, complete: backup.isComplete })}\n`);
-        return ExitCode.Ok;
+        return code;
       }
       const what = `${counted(keys, 'key')} at revision ${revision}, ${bytesText(bytes)}`;
       const seconds = (tookMs / 1000).toFixed(1);
       io.stderr.write(
         `${target.name}: ${what}, as of entry ${index}, from ${backup.from} in ${seconds} s\n`,
       );
-      return ExitCode.Ok;
+      return code;
     } finally {
       target.discard();
     }

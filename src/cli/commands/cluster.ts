@@ -30,6 +30,7 @@ import { LocalCluster, type LocalClusterOptions } from '../local/local-cluster.t
 import { inheritedOptions, localGatewayOptions } from '../local/local-gateway.ts';
 import { httpPortOf } from '../local/local-page.ts';
 import {
+  checkGatewayPort,
   checkNoNodeIsLeft,
   checkPorts,
   GATEWAY_OFFSET,
@@ -96,7 +97,7 @@ const clusterCommand: CliCommand = {
     'Starts one process per node on loopback, and shows their states and warnings until Ctrl-C.',
     'The data is kept. Log files are in DIR/logs, with at most 2 MiB per node.',
     'Redis programs use the printed URL, redis://127.0.0.1:7099, which works whichever node fails.',
-    'If that port is in use, the cluster warns and runs without it.',
+    'If that port is in use, the cluster warns and runs without it, or fails if --gateway-port is set.',
     'The other actions control the cluster that runs with the same --data, and return when done.',
     '"stop" ends the cluster or one node cleanly, and "kill" ends a node with SIGKILL. "restart" starts',
     'a node, after stopping it if it runs. "freeze" suspends a node, with its connections open, until',
@@ -142,12 +143,15 @@ const clusterCommand: CliCommand = {
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
     const port = gatewayPortOf(settings);
+    const sentinelPort = sentinelPortOf(settings, members);
+    if (port !== 0 && settings.has('gateway-port'))
+      await checkGatewayPort(port, portsOfNodes({ members, sentinelPort }));
     const known = [...(await allCommands()).flatMap(({ options }) => options), ...commonOptions];
     const inherited = resolveSettings(inheritedOptions, known, new Map(), io.env);
     const run = settings.flag('background') ? startInBackground : runCluster;
     return await run({
       members,
-      sentinelPort: sentinelPortOf(settings, members),
+      sentinelPort,
       gateway: port === 0 ? null : localGatewayOptions(port, inherited),
       directory,
       flags: [
@@ -185,7 +189,10 @@ export async function runCluster(options: LocalClusterOptions): Promise<number> 
   return await cluster.run();
 }
 
-const portsOfNodes = ({ members, sentinelPort = 0 }: LocalClusterOptions): readonly number[] =>
+const portsOfNodes = ({
+  members,
+  sentinelPort = 0,
+}: Pick<LocalClusterOptions, 'members' | 'sentinelPort'>): readonly number[] =>
   members.flatMap(({ peerPort, port }, i) => [
     port,
     peerPort,

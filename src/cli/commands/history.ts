@@ -4,7 +4,7 @@ import { formatTime } from '../../backup/times.ts';
 import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import { counted, listed } from '../../base/texts.ts';
 import type { Command } from '../../kv/commands/command.ts';
-import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
 import { installNodeNative } from '../../nodejs/native.ts';
 import { harmless, quote } from '../../nodejs/quoting.ts';
 import type { CliCommand } from '../command.ts';
@@ -37,6 +37,7 @@ export const command: CliCommand = {
     'permission for backups, and memory for all data. --from reads an archive of dkvs backup --follow.',
     'To get the data before a change, run dkvs export --until with the index before it.',
     'With --skip, it prints the changes as they would have been without that entry.',
+    'The exit code is 1 if the searched range has a gap.',
   ],
   examples: [
     'dkvs history user:7',
@@ -78,7 +79,7 @@ export const command: CliCommand = {
     installNodeNative();
     await readHistory(settings, true, io, async (source, monitor) => {
       let count = 0;
-      const { ranges, otherDatabases, report } = await searchHistory(
+      const { ranges, gapsAfter, otherDatabases, report } = await searchHistory(
         source,
         query,
         monitor,
@@ -96,6 +97,13 @@ export const command: CliCommand = {
       io.stderr.write(skipText(report));
       if (!settings.isTyped('database')) monitor.note(databaseHint(query.database, otherDatabases));
       if (count === 0) io.stderr.write(patternHint(settings));
+      if (gapsAfter.length > 0) {
+        throw new CliError(
+          ExitCode.Other,
+          `${source.name} has a gap after entry ${listed(gapsAfter.map(String))}, so changes may be missing`,
+          'add a source that has the entries, or search a range without a gap with --since and --until',
+        );
+      }
     });
     return ExitCode.Ok;
   },

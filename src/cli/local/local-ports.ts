@@ -58,6 +58,17 @@ export async function checkPorts(
   );
 }
 
+/** Checks the port in --gateway-port. @param reserved the ports of the nodes @throws CliError */
+export async function checkGatewayPort(port: number, reserved: readonly number[]): Promise<void> {
+  const code = reserved.includes(port) ? 'EADDRINUSE' : await tryPort(port);
+  if (code === null) return;
+  throw new CliError(
+    ExitCode.Other,
+    portProblem(port, code),
+    'stop the program that uses it, or choose another port with --gateway-port',
+  );
+}
+
 /**
  * A node that hangs can't notice the end of its cluster, and keeps its ports.
  * @throws CliError if a process uses the data directory of a member

@@ -16,9 +16,17 @@ const NEWLINE = new Uint8Array([0x0a]);
 
 const NOT_RUN = 'No command since MULTI has run.';
 
-/** Matches the lines that decide where, as whom or how the lines after them run. */
-const SETS_CONTEXT =
-  /^\s*["']?(select|auth|hello|reset|multi|reads|\.connect|\.reads|\.mode)(["'\s]|$)/i;
+/** The commands that decide where, as whom or how the lines after them run. */
+const CONTEXT_COMMAND = /^(select|auth|hello|reset|multi|reads|\.connect|\.reads|\.mode)$/i;
+
+function setsContext(line: Uint8Array): boolean {
+  // A line with unbalanced quotes still shows which command was meant.
+  const words =
+    splitInline(line)?.map((word) => byteString(word)) ?? byteString(line).match(/[^\s"']+/g) ?? [];
+  const [name = ''] = words;
+  // With a command after it, the level is only for that command.
+  return CONTEXT_COMMAND.test(name) && !(name.toLowerCase() === 'reads' && words.length > 2);
+}
 
 /**
  * Runs commands from a pipe or a file, one per line, in order. A command that fails doesn't stop the
@@ -59,7 +67,7 @@ export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
       if (outcome === 'leave') break;
       if (outcome === ExitCode.Ok) continue;
       if (code === ExitCode.Ok) code = outcome;
-      if (SETS_CONTEXT.test(byteString(bytes))) {
+      if (setsContext(bytes)) {
         const message = `stopped after line ${number}, because the lines after it depend on it`;
         return fail(new CliError(outcome, message, wasInTransaction ? NOT_RUN : ''));
       }

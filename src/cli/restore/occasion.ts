@@ -40,6 +40,12 @@ export function occasionOf(
       remedy,
     );
   }
+  if (timeMs !== null && timeMs > nowMs + TOKEN_AHEAD_MAX_MS) {
+    throw usageError(
+      `--token ${token} isn't the current time, so a later restore could repeat its fencing tokens`,
+      remedy,
+    );
+  }
   // With --above, the operator vouches for the revisions, and the token may be any text.
   if (above === null) {
     if (nowMs < SCALE_BEGINS_MS) {
@@ -48,11 +54,7 @@ export function occasionOf(
         'set the clock',
       );
     }
-    if (
-      timeMs === null ||
-      timeMs < nowMs - TOKEN_AGE_MAX_MS ||
-      timeMs > nowMs + TOKEN_AHEAD_MAX_MS
-    ) {
+    if (timeMs === null || timeMs < nowMs - TOKEN_AGE_MAX_MS) {
       throw usageError(
         `--token ${token} isn't the current time, so the fencing tokens of an earlier restore could repeat`,
         remedy,

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { decompressed, peek } from '../../nodejs/files/compressed-input.ts';
 import { shellWord } from '../../nodejs/quoting.ts';
 import { decodeText, textLines } from '../../nodejs/settings/text-input.ts';
@@ -68,6 +69,10 @@ async function* foundInLines(
   let unended = 0;
   for await (const { number, bytes, hasEnd } of textLines(chunks, LINE_BYTES_MAX)) {
     if (!hasEnd && unended > 0 && !endsExport(byteString(bytes.subarray(-8)))) break;
+    if (!hasEnd && number === 1 && !isPartial && isCutFirstLine(bytes)) {
+      unended++;
+      break;
+    }
     const place = `line ${number}`;
     // A crash can leave a block of zeros in a file, which --skip can leave out.
     if (content === 'export' && bytes.includes(0)) {
@@ -99,6 +104,17 @@ async function* foundInLines(
   if (content === 'nothing' && !isPartial) throw new ImportError(`${name} is empty`, WHY_EMPTY);
   if (content === 'other lines')
     throw new ImportError(`no line of ${name} has a key`, FORMATS, 'wrong-input');
+}
+
+/** An export that was cut off in its first line has no mark, but it begins like one and isn't JSON. */
+function isCutFirstLine(bytes: Uint8Array): boolean {
+  if (!/^\{"(key|key64|database)":/.test(byteString(bytes.subarray(0, 16)))) return false;
+  try {
+    JSON.parse(utf8Decode(bytes));
+    return false;
+  } catch {
+    return true;
+  }
 }
 
 function refusalOfLine(place: string, why: string, line: string): Refusal {

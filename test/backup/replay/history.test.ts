@@ -4,9 +4,13 @@ import { runDkvs } from '../../cli/run-dkvs.ts';
 import { ArchivedLog, timeAt } from './archived-log.ts';
 
 /** Index, user, event and the name of the command of each change. */
-async function history(archive: string, ...args: string[]): Promise<readonly string[]> {
+async function changesOf(
+  expectedCode: number,
+  archive: string,
+  ...args: string[]
+): Promise<readonly string[]> {
   const { code, out, err } = await runDkvs(['history', ...args, '--from', archive, '--json']);
-  assert.equal(code, 0, err);
+  assert.equal(code, expectedCode, err);
   return out
     .split('\n')
     .slice(0, -1)
@@ -15,6 +19,8 @@ async function history(archive: string, ...args: string[]): Promise<readonly str
       return [index, user, event, command?.split(' ')[0]].filter(Boolean).join(' ');
     });
 }
+
+const history = (archive: string, ...args: string[]) => changesOf(0, archive, ...args);
 
 describe('dkvs history', () => {
   it('prints index, time, user and command', async () => {
@@ -106,16 +112,20 @@ describe('dkvs history', () => {
     ]);
   });
 
-  it('searches from --since to --until, and names gaps', async () => {
+  it('searches from --since to --until, and fails after a search across a gap', async () => {
     const archive = new ArchivedLog(...Array<string>(10).fill('INCR k')).archive(
       [0, 4],
       [4, 6],
       [9, 12],
     );
-    const indexes = async (...flags: string[]) =>
-      (await history(archive, 'k', ...flags)).map((change) => change.split(' ')[0]).join(' ');
-    assert.equal(await indexes(), '3 4 5 6 10 11 12');
-    assert.equal(await indexes('--since=4', '--until=10'), '4 5 6 10');
+    const indexesWith = async (code: number, ...flags: string[]) =>
+      (await changesOf(code, archive, 'k', ...flags))
+        .map((change) => change.split(' ')[0])
+        .join(' ');
+    const indexes = (...flags: string[]) => indexesWith(0, ...flags);
+    assert.equal(await indexesWith(1), '3 4 5 6 10 11 12');
+    assert.equal(await indexesWith(1, '--since=4', '--until=10'), '4 5 6 10');
+    assert.equal(await indexes('--since=10'), '10 11 12');
     assert.equal(await indexes('--since', timeAt(4), '--until', timeAt(5)), '4 5');
     assert.equal(await indexes('--since=12'), '12');
     assert.equal(await indexes('--since=12', '--until', timeAt(4)), '');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { parseArguments } from '../../../src/cli/arguments/arguments.ts';
-import { type CliCommand, dataSyntax } from '../../../src/cli/command.ts';
+import { type CliCommand, parsedSyntax } from '../../../src/cli/command.ts';
 import { commandTable, tableOf } from '../../../src/cli/commands.ts';
 import { main } from '../../../src/cli/main.ts';
 import { CliError } from '../../../src/nodejs/exit.ts';
@@ -20,7 +20,7 @@ async function read(line: string): Promise<string> {
   const command = (await commandTable.find(name))!;
   try {
     const specs = [...command.options, ...commonOptions];
-    const { flags, positionals } = parseArguments(argv, specs, dataSyntax(command));
+    const { flags, positionals } = parseArguments(argv, specs, parsedSyntax(command));
     const named = [...flags].map(([flag, values]) =>
       values[0] === 'true' ? flag : `${flag}=${values}`,
     );
@@ -83,6 +83,9 @@ describe('a word that looks like a flag', () => {
     ['set k --json NX', 'error: --json can mean a flag or data here'],
     ['rpush --json k a b --timeout 1s', 'json timeout=1s | k a b'],
     ['rpush k --json -- a --json b', 'json | k a --json b'],
+    ['pubsub numsub a --json b', 'error: --json can mean a flag or data here'],
+    ['explain rpush k a --json b', 'error: --json can mean a flag or data here'],
+    ['explain rpush --json k a b', 'json | rpush k a b'],
     ['config get --json maxmemory', 'json | get maxmemory'],
   ];
   for (const [line, expected] of cases) {

@@ -51,16 +51,16 @@ describe('dkvs backup FILE --metrics-file', { skip: slow }, () => {
     assert.equal(gauges().unfinished, 0);
   });
 
-  it("still makes the backup if it can't write the metrics", async () => {
+  it("makes the backup, but exits with 1, if it can't write the metrics", async () => {
     const { code, err } = await backUp('data', 'missing/backup.prom');
-    assert.deepEqual([code, fs.existsSync(path('b'))], [0, true]);
+    assert.deepEqual([code, fs.existsSync(path('b'))], [1, true]);
     assert.equal(err.match(/warning: can't write/g)?.length, 1, err);
   });
 
   it('overwrites no other file', async () => {
     fs.writeFileSync(path('archive.prom'), 'dkvs_archive_gaps{archive="a"} 0\n');
     const { code, err } = await backUp('data', 'archive.prom');
-    assert.deepEqual([code, read('archive.prom')], [0, 'dkvs_archive_gaps{archive="a"} 0\n']);
+    assert.deepEqual([code, read('archive.prom')], [1, 'dkvs_archive_gaps{archive="a"} 0\n']);
     assert.match(err, /isn't a backup's metrics file/);
 
     const backup = read('b');

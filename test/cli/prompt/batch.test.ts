@@ -57,6 +57,8 @@ describe('piped commands', () => {
   for (const lines of [
     'SELECT 99',
     'select one',
+    'SEL"ECT" 99',
+    '"SEL\\x45CT" 99',
     'SELECT "1',
     'MULTI\nSELECT 1\nEXEC',
     'AUTH app wrong',
@@ -72,6 +74,11 @@ describe('piped commands', () => {
       assert.match(err, /stopped after line \d, because the lines after it depend on it/);
     });
   }
+
+  it('run after a read with a level of its own has failed', async () => {
+    const { code, writes } = await pipe('READS index NO a\nSET a 1\n');
+    assert.deepEqual([code === 0, writes.length], [false, 1]);
+  });
 
   it('print one row for each command, also if it fails', async () => {
     const { out } = await pipe('SET a 1\nNO\nGET "a\nGET a\n', ['--csv']);

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
+import { FakeServer } from '../../cli/fake-server.ts';
 import { runDkvs } from '../../cli/run-dkvs.ts';
-import { newKv, serveTold } from '../../cli/test-machine-server.ts';
+import { answerOf, newKv } from '../../cli/test-machine-server.ts';
 import { contentOf } from '../../interchange/key-content.ts';
 import { dataCommands, streamCommands } from '../../interchange/rdb-samples.ts';
 import type { TestMachine } from '../../kv/test-machine.ts';
@@ -37,7 +38,11 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     [login, database]: readonly [string, string],
     ...flags: string[]
   ) {
-    const server = await serveTold(kv);
+    const answer = answerOf(kv);
+    const server: FakeServer = await FakeServer.listen((words) => {
+      kv.database = server.database;
+      return words[0] === 'SELECT' ? '+OK\r\n' : answer(words);
+    });
     const from = `redis://${login}127.0.0.1:${ports.first}${database}`;
     const argv = [
       'import',
@@ -79,7 +84,13 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     const login = `copier:${encodeURIComponent(PASSWORD)}@`;
     const { code, err } = await copy(kv, [login, '/3']);
     assert.deepEqual([code, err.split('\n').at(-2)], [0, '1 key set']);
-    assert.equal(kv.plain('GET other'), 'database');
+    for (const [database, value] of [
+      [0, null],
+      [3, 'database'],
+    ] as const) {
+      kv.database = database;
+      assert.equal(kv.plain('GET other'), value);
+    }
     const refused = await copy(kv, ['copier:wrong@', '/3']);
     assert.equal(refused.code, 1);
     assert.match(refused.err, /the Redis server refused: WRONGPASS/);
@@ -106,7 +117,7 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
   it('tells beforehand, without a cluster', async () => {
     const io = new FakeIo();
     const from = `valkey://127.0.0.1:${ports.first}/0`;
-    assert.equal(await main(['import', '--from', from, '--dry-run', '--json'], io), 0);
+    assert.equal(await main(['import', '--from', from, '--db=0', '--dry-run', '--json'], io), 0);
     assert.equal(io.stdout.text, '{"set":19,"kept":0,"unsure":0,"expired":0,"refused":0}\n');
   });
 
@@ -117,6 +128,7 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     await redis.ask([['SELECT', '2'], ...many, ['RPUSH', 'large', ...elements], ['SELECT', '0']]);
     const { err } = await copy(kv, ['', '/2']);
     assert.match(err, /^1501 keys set$/m);
+    kv.database = 2;
     assert.deepEqual(kv.plain('LRANGE large 0 -1'), elements);
     assert.equal(kv.plain('GET key:1499'), '1499');
   });

@@ -57,16 +57,19 @@ describe('the address of dkvs cluster', { skip: missingTool('redis-cli') }, () =
     assert.match(await operator.run(`redis-cli -p ${port + 98} ping`), /refused/);
   });
 
-  it('is left out with a warning if another program or a node has its port', async (t) => {
+  it('is left out with a warning if its default port is in use, and a chosen port is refused', async (t) => {
     const other = createServer().listen(port + 98, '127.0.0.1');
     t.after(() => other.close());
     await once(other, 'listening');
-    for (const flags of ['', `--gateway-port ${port}`]) {
-      const cluster = await start(`--nodes 1 ${flags}`);
-      assert.match(cluster.stderr, /port \d+ is already in use, so the cluster runs without/);
-      assert.doesNotMatch(cluster.stdout, /redis:/);
-      assert.equal(await operator.run(exampleOf(cluster)), 'OK\n');
-      assert.equal(await cluster.end('SIGINT'), 0);
+    for (const chosen of [port, port + 98]) {
+      const refused = operator.type(`dkvs cluster --port ${port} --gateway-port ${chosen}`);
+      assert.equal(await refused.ended(), 1);
+      assert.match(refused.stderr, /port \d+ is already in use\n.*--gateway-port/);
     }
+    const cluster = await start('--nodes 1');
+    assert.match(cluster.stderr, /port \d+ is already in use, so the cluster runs without/);
+    assert.doesNotMatch(cluster.stdout, /redis:/);
+    assert.equal(await operator.run(exampleOf(cluster)), 'OK\n');
+    assert.equal(await cluster.end('SIGINT'), 0);
   });
 });
