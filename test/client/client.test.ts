@@ -53,6 +53,19 @@ const GET = ['GET', 'k'];
 const ok: RespValue = { kind: 'simple', text: 'OK' };
 
 describe('routing', () => {
+  it('names the timeout if it ends the way to a stable leader', async () => {
+    const cluster = new FakeCluster();
+    cluster.node(1, () => '-REDIRECT 127.0.0.1:2\r\n');
+    cluster.node(2, () => '$-1\r\n').delayMs = 100;
+    const client = new Client(cluster, { nodes: ['127.0.0.1:1'], deadlineMs: 25 });
+    const failed = assert.rejects(
+      client.command(['GET', 'k']),
+      /No reply (in time|before the timeout)/,
+    );
+    await cluster.run(200);
+    await failed;
+  });
+
   it('follows a redirect, and sends later commands directly to the leader', async () => {
     const cluster = new FakeCluster();
     const follower = cluster.node(1, follows(2));

@@ -34,6 +34,7 @@ const CASES: readonly (readonly [keyof typeof OWN, string | Record<string, strin
   ['serve', '"listen-ca": "x"', /`tls-client-auth`/],
   ['serve', '"password-file": "x"', /"password-file" in .* no effect.*`admin-password-file`/s],
   ['serve', '"connect": "n1:1", "password-file": "x"', /doesn't protect.*--admin-password-file/s],
+  ['serve', { DKVS_ADMIN_PASSWORD: '' }, /the empty DKVS_ADMIN_PASSWORD doesn't protect/],
   ['serve', { DKVS_PASSWORD: 'hunter2' }, /DKVS_PASSWORD doesn't protect.*DKVS_ADMIN_PASSWORD/s],
   ['serve', '"timeout": 300', /config set timeout/],
   ['serve', '"admin-user": "ops"', /--admin-user needs --admin-password-file/],

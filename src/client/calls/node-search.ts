@@ -44,6 +44,9 @@ export class NodeSearch {
   private rounds = 0;
   /** The last error reply that wasn't about the command itself; null: there was none. */
   private routingReply: NodeError | null = null;
+  private redirecting: Set<KnownNode> | null = null;
+  /** The leader in `routingReply`, unless it is among `redirecting`. */
+  private named: KnownNode | null = null;
   /** The node that has refused a connection with `routingReply`, as while it loads. */
   private refusing: KnownNode | null = null;
 
@@ -136,6 +139,7 @@ export class NodeSearch {
     const { nodes } = this.plan;
     const move = ROUTING_ERRORS.get(errorCode(reply.text));
     this.refused(reply);
+    this.named = null;
     this.dialsAllNodes = false;
     if (move === 'later') return 'pause';
     if (move !== 'redirect') {
@@ -154,6 +158,8 @@ export class NodeSearch {
     // An explanation must name the address that was tried, which may be the announced one.
     this.routingReply = { ...reply, text: `REDIRECT ${leader.name}` };
     this.leaderless.delete(leader.address);
+    (this.redirecting ??= new Set()).add(node);
+    if (!this.redirecting.has(leader)) this.named = leader;
     if (!nodes.redirected(node, connection, leader)) return leader;
     this.tried.delete(node.name);
     return node;
@@ -174,7 +180,8 @@ export class NodeSearch {
     const known = this.plan.nodes;
     const nodes = typeof route === 'object' ? [known.at(route).finding] : known.findings();
     // The refusal is out of date if that node has accepted a connection since.
-    const reply = this.refusing?.answering ? null : this.routingReply;
+    // A redirect explains nothing if it has named a leader that answers, and hasn't redirected too.
+    const reply = this.refusing?.answering || this.named?.answering ? null : this.routingReply;
     const why = this.isAddressed
       ? (whySilent(nodes[0]!) ?? this.reason)
       : whyUnavailable(nodes, this.leaderless.longestReply ?? reply);

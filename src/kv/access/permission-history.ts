@@ -6,6 +6,7 @@ import { Glob } from '../commands/glob.ts';
 import type { Work } from '../work.ts';
 import type { PermissionsInfo } from './categories.ts';
 import type { Permissions } from './permissions.ts';
+import { canLogIn } from './user.ts';
 import type { Account } from './users.ts';
 
 /** The size of all records. It is the same on all nodes, because it decides what a snapshot has. */
@@ -57,8 +58,11 @@ export const READING_FEEDS = {
 /** The name in the records that concern only one database of a user. No user's name has a space. */
 const inDatabase = (user: string, database: number): string => `${user} ${database}`;
 
-/** The feeds that an entry has newly allowed, with a user, the command CHANGES or a database. They must
- *  not show earlier changes. */
+const mayFollow = (permissions: Permissions): boolean =>
+  canLogIn(permissions.user) && permissions.mayRun(READING_FEEDS);
+
+/** The feeds that an entry has newly allowed, with a user, its login, the command CHANGES or a database.
+ *  They must not show earlier changes. */
 export function newFeeds(
   before: ReadonlyMap<string, Account>,
   after: ReadonlyMap<string, Account>,
@@ -66,8 +70,8 @@ export function newFeeds(
   const subjects: string[] = [];
   for (const [user, { permissions }] of after) {
     const old = before.get(user)?.permissions;
-    if (permissions === old || !permissions.mayRun(READING_FEEDS)) continue;
-    if (old === undefined || !old.mayRun(READING_FEEDS)) subjects.push(user);
+    if (permissions === old || !mayFollow(permissions)) continue;
+    if (old === undefined || !mayFollow(old)) subjects.push(user);
     else {
       for (let database = 1; database < DATABASES; database++)
         if (permissions.maySelect(database) && !old.maySelect(database))

@@ -30,6 +30,9 @@ export interface User {
   readonly channels: readonly string[];
 }
 
+export const canLogIn = ({ isOn, needsNoPassword, passwords }: User): boolean =>
+  isOn && (needsNoPassword || passwords.length > 0);
+
 /** A user without any permission, to which ACL SETUSER applies its rules. */
 export const NEW_USER: User = {
   isOn: false,

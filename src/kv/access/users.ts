@@ -8,7 +8,7 @@ import { fieldsOf, type Savepoint } from '../savepoint.ts';
 import type { PermissionsInfo } from './categories.ts';
 import { Permissions } from './permissions.ts';
 import { applyRule, rulesOf, withoutPassword } from './rules.ts';
-import { DEFAULT_NAME, FIRST_DEFAULT, NEW_USER, type User } from './user.ts';
+import { canLogIn, DEFAULT_NAME, FIRST_DEFAULT, NEW_USER, type User } from './user.ts';
 
 /** The limits on users must be the same on all nodes, because they decide the results of commands. */
 const USERS_MAX = 10_000;
@@ -94,11 +94,9 @@ export class Users {
     return isOn && needsNoPassword;
   }
 
-  /** Whether anonymous clients are admitted without an administrator's choice: `default` has never been
-   *  changed, or is the only user who can manage users. */
+  /** Whether anonymous clients can change the users, and so do anything, as in a new cluster. */
   get areUnprotected(): boolean {
-    if (!this.admitAnonymous) return false;
-    return this.default.version === 0 || !this.hasAdministrator([DEFAULT_NAME]);
+    return this.admitAnonymous && mayChangeUsers(this.default.permissions);
   }
 
   /** The users as they are now. Later changes don't affect the result. */
@@ -204,8 +202,7 @@ export class Users {
 }
 
 function mayChangeUsers(permissions: Permissions): boolean {
-  const { isOn, needsNoPassword, passwords } = permissions.user;
-  if (!isOn || (!needsNoPassword && passwords.length === 0)) return false;
+  if (!canLogIn(permissions.user)) return false;
   return permissions.areFull || permissions.mayRun(SETTING_USERS);
 }
 

@@ -70,7 +70,7 @@ export function gatewaySettings(
 /** A gateway neither logs in nor selects a database. Its programs do. @throws CliError */
 function checkUrl(settings: Settings, target: ClusterTarget, log: Log): void {
   const { database, loneWord, security } = target;
-  const hint = 'put it in the URL of your program, as in redis://app:PASSWORD@127.0.0.1:6379/2';
+  const hint = 'put it in the URL of your program';
   if (database) throw usageError('a gateway takes no database in --connect', hint);
   if (!loneWord && !security.user && !security.password) return;
   // Other commands may share the variable, and need the login.

@@ -94,7 +94,7 @@ export function refuseMisplaced(
   }
 }
 
-const NOT_OF_NODES = ['DKVS_PASSWORD', 'DKVS_REQUIREPASS'];
+const NOT_OF_NODES = ['DKVS_PASSWORD', 'DKVS_PASS', 'DKVS_ADMIN_PASS', 'DKVS_REQUIREPASS'];
 
 /**
  * A client's password, or Redis's `requirepass`, doesn't protect a node. That is no mistake if the cluster has users.
@@ -107,7 +107,8 @@ export function misplacedPassword(
   isNew: boolean,
 ): Failure | null {
   const file = settings.unused.find(({ name, text }) => name === 'password-file' && text !== '');
-  const source = file?.source ?? NOT_OF_NODES.find((name) => env[name]) ?? null;
+  const empty = env['DKVS_ADMIN_PASSWORD'] === '' ? 'the empty DKVS_ADMIN_PASSWORD' : null;
+  const source = file?.source ?? NOT_OF_NODES.find((name) => env[name]) ?? empty;
   if (source === null) return null;
   const message = `${source} doesn't protect a node, so this cluster would let anyone in without a login`;
   const meant = file === undefined ? 'DKVS_ADMIN_PASSWORD' : '--admin-password-file';

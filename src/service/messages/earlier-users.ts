@@ -1,5 +1,6 @@
 import { Queue } from '../../base/queue.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
+import { canLogIn } from '../../kv/access/user.ts';
 import type { Account } from '../../kv/access/users.ts';
 
 /** The memory for former permissions. It suffices for over 1,000 changes of users with few rules. */
@@ -21,7 +22,7 @@ function bytesOf({ before, name }: UserChange): number {
 interface UserChange {
   readonly index: number;
   readonly name: string;
-  /** The user's permissions before that entry; null if it didn't exist, or was off. */
+  /** The user's permissions before that entry; null if it didn't exist, or couldn't log in. */
   readonly before: Permissions | null;
 }
 
@@ -47,7 +48,7 @@ export class EarlierUsers {
     for (const [name, { version }] of accounts) {
       const old = this.accounts.get(name);
       if (old?.version === version) continue;
-      const before = old?.permissions.user.isOn === true ? old.permissions : null;
+      const before = old !== undefined && canLogIn(old.permissions.user) ? old.permissions : null;
       this.changes.push({ index, name, before });
       this.bytes += bytesOf({ index, name, before });
     }

@@ -448,8 +448,14 @@ const ROWS: Record<string, Row> = {
     lost('a, b'),
   ],
   'refuses a change of a caught field': [plan, 'team', () => 'pro', lost('value')],
-  'stores a migrated field': [
+  'keeps a field for which a transform has a fallback': [
     z.object({ n, plan: z.string().transform((old) => (old === 'pro' ? old : 'free')) }),
+    { n: 0, plan: 'team' },
+    count,
+    { n: 1, plan: 'team' },
+  ],
+  'stores a migrated field': [
+    z.object({ n, plan: z.string().transform((old) => (old === 'basic' ? 'free' : old)) }),
     { n: 0, plan: 'basic' },
     count,
     { n: 1, plan: 'free' },

@@ -201,6 +201,12 @@ describe('a cluster that has run, and whose nodes get a password for an administ
     assert.equal(client.ask('AUTH', 'admin', 'pw'), '+OK');
   });
 
+  test('is closed if default was changed, but can still manage users', { skip: slow }, () => {
+    const world = restartedAfter(administrator('ops'), 'ACL SETUSER default -flushall');
+    assert.equal(anonymousReplies(world, 800), 'NOAUTH,WRONGPASS');
+    logIn(world, world.elect());
+  });
+
   test('resets no password, and closes no default user that an administrator has opened', {
     skip: slow,
   }, () => {
