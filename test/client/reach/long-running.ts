@@ -90,7 +90,11 @@ export const LONG_RUNNING: Readonly<Record<string, Start>> = {
     const { hold, running } = holder(db);
     watch(
       (async () => {
-        for (;;) await db.withLock('gate', { ttl: '2s' }, hold);
+        for (;;) {
+          await db.withLock('gate', { ttl: '2s' }, hold).catch((error) => {
+            if (error.code !== 'LOCK_LOST') throw error;
+          });
+        }
       })(),
     );
     return await running;

@@ -38,7 +38,7 @@ describe('CHANGES from before the user could read the feed', () => {
   const cases = {
     'a new user': ['+get', 'DELUSER eve', 'SETUSER eve on nopass allkeys +@all', [0, 1]],
     'a user that gains the command': ['+@connection', 'USERS', 'SETUSER eve +@read', [0, 1]],
-    'a user that is turned on': ['+@read', 'SETUSER eve off', 'SETUSER eve on', [0, 1]],
+    'a user that is turned on': ['+@all', 'SETUSER eve off', 'SETUSER eve on', [0, 1]],
     'a user that gets a password': [
       '+@read',
       'SETUSER eve resetpass',

@@ -62,7 +62,13 @@ describe('the former permissions of users', () => {
     const keys = Array.from({ length: patterns }, (_, i) => ({ pattern: `tenant:${i}:*` }));
     const accountsAt = (version: number) =>
       new Map([
-        ['ann', { version, permissions: { user: { ...NEW_USER, isOn: true, keys } } }],
+        [
+          'ann',
+          {
+            version,
+            permissions: { user: { ...NEW_USER, isOn: true, needsNoPassword: true, keys } },
+          },
+        ],
       ]) as never;
     const earlier = new EarlierUsers();
     earlier.restartAt(0, accountsAt(0));
