@@ -24,16 +24,16 @@ export const HOPELESS_MS = 1500;
 export const RETRY_BUDGET_MS = 10_000;
 /** If a command has waited at a node for a key for this long, the node counts as having worked. */
 export const LONG_WAIT_MS = 1500;
-/** As at a node, a client that has closed its side is served through an outage of this length. */
+/** As at a node, a client that has only sent and closed is served through an outage of this length. */
 export const SHORT_OUTAGE_MS = 900;
 /** A wait for a reply is normal up to this time plus twice the average wait, but at most the maximum. */
 export const USUAL_WAIT_MIN_MS = 5;
 export const USUAL_WAIT_MAX_MS = 200;
-/** A client that sends and closes is normally done within this time. Writes that arrive after this time
- *  wait for it. */
+/** A client that sends and closes is normally done within this time. All writes that arrive after this
+ *  time wait for it. */
 export const SCRIPT_MS = 500;
-/** The longest time for which replies are withheld from a client that has closed its side. */
-export const WITHHOLD_MS = 2000;
+/** For this time after a wrong password, no write waits for a client that has left before its login. */
+export const SLOW_LOGINS_MS = 5000;
 /** A transaction that stays open longer may have been forgotten by its client. A stop must not make new
  *  clients wait for such a transaction. */
 export const LINGERING_TRANSACTION_MS = 100;

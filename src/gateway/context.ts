@@ -4,6 +4,7 @@ import type { LeaderTracker } from './cluster/leader-tracker.ts';
 import type { BufferBudget } from './connections/buffer-budget.ts';
 import type { Departures } from './connections/departures.ts';
 import type { PinnedSubscribers } from './connections/pinned-subscribers.ts';
+import type { UsualWait } from './connections/usual-wait.ts';
 import type { Scheduler, Semaphore } from './tasks.ts';
 
 export type Phase =
@@ -21,6 +22,7 @@ export interface Context {
   readonly scheduler: Scheduler;
   readonly sessions: SessionPool;
   readonly departures: Departures;
+  readonly usualWait: UsualWait;
   readonly buffers: BufferBudget;
   readonly pinned: PinnedSubscribers;
   /** A link needs a permit while it opens. */

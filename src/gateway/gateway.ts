@@ -16,6 +16,7 @@ import { Departures } from './connections/departures.ts';
 import { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import { RefusedClients } from './connections/refused-clients.ts';
 import type { Setup } from './connections/setup.ts';
+import { UsualWait } from './connections/usual-wait.ts';
 import {
   CHECK_MS,
   IDLE_MOVES_MAX,
@@ -91,6 +92,7 @@ export class Gateway {
       scheduler: new Scheduler(),
       sessions: new SessionPool(),
       departures: new Departures(options.clock),
+      usualWait: new UsualWait(),
       buffers: new BufferBudget(tracker.limits),
       pinned: new PinnedSubscribers(),
       openings: new Semaphore(OPENING_LINKS_MAX),

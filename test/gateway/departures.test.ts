@@ -160,9 +160,11 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     const departures = new Departures({ now: () => nowMs } as Clock);
     const abandoned: string[] = [];
     const client = (name: string, isGuessing = false): Writer => ({
-      isHalfClosed: false,
-      awaitsLogin: isGuessing,
       isGuessing,
+      hasSentAll: false,
+      node: null,
+      writtenKeys: () => new Set([name]),
+      noteFollower: () => {},
       abandon: () => abandoned.push(name),
       wake: () => {},
     });

@@ -137,7 +137,14 @@ const messages: readonly ReceivedMessage[] = [
   { kind: 'ReadRoundResponse', ...head, round: 7 },
   { kind: 'ReceiveProgress', ...head, incarnation: incarnation(3), prevLogIndex: index(9) },
   { kind: 'ReadIndex', ...head, incarnation: incarnation(4), round: 8 },
-  { kind: 'ReadIndexResponse', ...head, incarnation: incarnation(4), round: 8, index: index(12) },
+  {
+    kind: 'ReadIndexResponse',
+    ...head,
+    incarnation: incarnation(4),
+    round: 8,
+    index: index(12),
+    timeMs: 0,
+  },
 ];
 
 const encoder = new FrameEncoder();
@@ -320,6 +327,14 @@ describe('frames: messages to released builds', () => {
     );
     assert.equal(hex(encodeDeny('SECRET_UNEXPECTED')), 'a029d4f30d0000000701000002');
   });
+});
+
+it("a read index carries the leader's time from feature level 16 on", () => {
+  const message = messages.find(({ kind }) => kind === 'ReadIndexResponse')!;
+  const sentAt = (level: number) =>
+    readAll([encoder.encode(message, level, { ...NO_REPORT, clockMs: 1234 }).slice()]);
+  assert.deepEqual(sentAt(16), [{ ...message, timeMs: 1234 }]);
+  assert.deepEqual(sentAt(15), [{ ...message, timeMs: 0 }]);
 });
 
 describe('frames: fields that later versions add', () => {

@@ -4,7 +4,8 @@ import { type ConnectionState, RECENT } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
 import { codeOf, errorReply, type RawReply, textOf } from '../cluster/replies.ts';
-import type { Connection } from '../connections/connection.ts';
+import type { Command } from '../commands/command.ts';
+import type { Connection, CurrentBatch } from '../connections/connection.ts';
 import type { Moment } from '../connections/departures.ts';
 import { exchange, move, usableLink } from '../connections/links.ts';
 import {
@@ -33,6 +34,12 @@ import { type Sender, Transmission } from './transmission.ts';
 const ANY_SESSION = encodeRequest(['GATEWAY', 'SESSION']);
 const RECENT_SESSION = encodeRequest(['GATEWAY', 'SESSION', RECENT]);
 const UNLIMITED = Number.POSITIVE_INFINITY;
+/** A node appends a transmission of up to this size before it reads the next one, even on a new link. */
+const SHORT_STEPS_MAX = 4;
+const SHORT_BYTES_MAX = 4096;
+
+const isPlainData = ({ before, effect }: Step): boolean =>
+  before.length === 0 && effect !== 'local';
 
 export type BatchKind =
   | 'plain'
@@ -62,8 +69,9 @@ type Action =
  * once, and only after the one before it. So after any failure, the batch sends the unanswered steps
  * again.
  */
-export class Batch implements Work, Sender {
+export class Batch implements Work, Sender, CurrentBatch {
   readonly steps: Steps;
+  readonly isPop: boolean;
   readonly graceMs: number;
   /** The state after a stateful batch; null if no node has reported it. */
   state: ConnectionState | null = null;
@@ -79,11 +87,16 @@ export class Batch implements Work, Sender {
   private storedBytes = 0;
   /** The most steps in one transmission. It shrinks if the session has room for only a few replies. */
   private window = UNLIMITED;
+  /** The link on which all steps are in flight, if they are short and plain; otherwise null. */
+  private shortLink: Link | null = null;
+  /** Whether a link has failed or was replaced, or the cluster had no leader. */
+  private hasLostLink = false;
 
   constructor(connection: Connection, steps: readonly Step[], receive: Receiver, kind: BatchKind) {
     this.steps = new Steps(steps, receive);
+    this.isPop = this.steps.first.command.kind === 'blocking';
     // A delayed pop could take an element that was pushed after its worker had left.
-    this.graceMs = this.steps.first.command.kind === 'blocking' ? 0 : SHORT_OUTAGE_MS;
+    this.graceMs = this.isPop ? 0 : SHORT_OUTAGE_MS;
     this.connection = connection;
     this.kind = kind;
     this.arrival = connection.lastArrival;
@@ -120,6 +133,7 @@ export class Batch implements Work, Sender {
     const { answered } = steps;
     const { tracker } = this.connection.context;
     const wasRefusing = tracker.isRefusing;
+    if (this.hasLostLink && this.connection.endsWithLink) this.connection.abandon();
     const outcome = yield* this.perform(this.nextAction(), retries);
     if (outcome === 'done' || steps.areAnswered || this.isDropped) return 'done';
     if (steps.answered > answered || outcome === 'progress') return 'progress';
@@ -133,6 +147,14 @@ export class Batch implements Work, Sender {
     const { kind, steps } = this;
     if (kind !== 'plain' || steps.areAnswered || steps.needSession) return false;
     return steps.first.effect !== 'unrepeatable';
+  }
+
+  get isOnItsWay(): boolean {
+    return this.shortLink?.owesReplies === true;
+  }
+
+  unansweredCommands(): Command[] {
+    return this.steps.unanswered.flatMap(({ before, command }) => [...before, command]);
   }
 
   /** Whether the node would compute replies that the client doesn't take. */
@@ -176,9 +198,10 @@ export class Batch implements Work, Sender {
       case 'refuse':
         return this.refuse(ABANDONED);
       case 'awaitLeader':
+        this.hasLostLink = true;
         return 'leaderless';
       case 'connect':
-        return (yield* move(connection)) ? 'prepared' : 'failed';
+        return (yield* this.connect()) ? 'prepared' : 'failed';
       case 'awaitReader':
         while (this.awaitsReader) yield;
         return 'progress';
@@ -200,6 +223,14 @@ export class Batch implements Work, Sender {
   /** Rule 3: commands go to the cluster's destination, unless a transaction keeps them at its node. */
   private get link(): Link {
     return present(usableLink(this.connection), 'a link to the destination');
+  }
+
+  private *connect(): Task<boolean> {
+    const { connection } = this;
+    const { node } = connection;
+    const hasMoved = yield* move(connection);
+    this.hasLostLink ||= !hasMoved || (node !== null && node !== connection.node);
+    return hasMoved;
   }
 
   // The session.
@@ -262,7 +293,7 @@ export class Batch implements Work, Sender {
   /** @returns the outcome of the attempt, which counts only if no step was answered */
   private *send(retries: RetryBudget): Task<Outcome> {
     const { connection, kind, link, session, steps } = this;
-    const { clock, departures } = connection.context;
+    const { clock, usualWait } = connection.context;
     const { answered, needSession } = steps;
     const sent = new Transmission(this, this.window, retries);
     const isEndless = kind === 'blocked' || steps.first.effect === 'unrepeatable';
@@ -270,19 +301,30 @@ export class Batch implements Work, Sender {
     const sentAtMs = clock.now();
     if (kind === 'blocked') retries.block();
     connection.acknowledge();
-    link.ask(sent.encode(session), sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
+    const bytes = sent.encode(session);
+    link.ask(bytes, sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
+    if (bytes.length <= SHORT_BYTES_MAX && this.areStepsShort) this.shortLink = link;
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
       connection.heldReplyBytes = sent.heldBytes;
       yield;
     }
     connection.heldReplyBytes = 0;
-    if (sent.isComplete && needSession) departures.noteReply(clock.now() - sentAtMs);
+    this.shortLink = null;
+    this.hasLostLink ||= !sent.isComplete;
+    if (sent.isComplete && needSession) usualWait.noteReply(clock.now() - sentAtMs);
     else if (!sent.isComplete && !connection.mustEnd) connection.noteFailure();
     if (link.closedBy === 'silent') retries.timedOut();
     if (steps.answered > answered) this.window = 2 * (steps.answered - answered);
     this.conclude(sent);
     this.closeIfUnfit(link);
     return this.outcomeOf(link.takesRequests ? sent.stop?.code : undefined);
+  }
+
+  /** Whether one transmission has all steps, and the node holds none of them for an earlier one. */
+  private get areStepsShort(): boolean {
+    const { isDryRun, steps, window } = this;
+    if (isDryRun || steps.length > Math.min(window, SHORT_STEPS_MAX)) return false;
+    return steps.length === 1 || steps.unanswered.every(isPlainData);
   }
 
   /** If a dry run reaches the log, the node has found a leader, and has real ids now. */

@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { bytesOf } from '../../base/bytes/bytes.ts';
+import { byteString, bytesOf, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { BlockingRequest } from '../../client/requests/blocking.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
@@ -29,7 +29,33 @@ export function* block(connection: Connection, lent: Command): Task<RawReply | n
   // The wait may be long, and the command shares its memory with those of other clients.
   const args = lent.args.map((arg) => arg.slice());
   const command = { ...lent, args, bytes: lent.bytes.slice() };
-  if (command.name !== 'xread') return yield* pop(connection, command);
+  const reply = yield* command.name === 'xread'
+    ? readStreams(connection, command, args)
+    : pop(connection, command);
+  if (reply !== null && isNull(reply)) dropRestIfLeft(connection);
+  return reply;
+}
+
+/** Serves WAIT. */
+export function* awaitReplicas(connection: Connection, command: Command): Task<RawReply | null> {
+  const reply = yield* ask(connection, new Step(command, 'local'), 'blocked');
+  const wanted = Number(byteString(command.args[1] ?? EMPTY_BYTES));
+  if (reply !== null && isInteger(reply) && Number(textOf(reply)) < wanted)
+    dropRestIfLeft(connection);
+  return reply;
+}
+
+/** The end of a client's input cuts its wait short. The commands after the blocked one must not run then,
+ *  because they may rely on what it was waiting for. */
+function dropRestIfLeft({ hasInputEnded, input }: Connection): void {
+  if (hasInputEnded) input.clear();
+}
+
+function* readStreams(
+  connection: Connection,
+  command: Command,
+  args: Uint8Array[],
+): Task<RawReply | null> {
   const refusal = yield* replaceLastIds(connection, command, args);
   return refusal ?? (yield* wait(connection, command, wordsOf(connection, command)));
 }

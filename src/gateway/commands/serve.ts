@@ -7,7 +7,7 @@ import type { Input } from '../connections/input.ts';
 import { move, nap, Rejected, usableLink } from '../connections/links.ts';
 import { ALL_BATCHES_COMMANDS, BATCH_COMMANDS_MIN, CHECK_MS } from '../constants.ts';
 import type { Task } from '../tasks.ts';
-import { block } from './blocking.ts';
+import { awaitReplicas, block } from './blocking.ts';
 import type { CommandClass } from './classes.ts';
 import { type Command, ownCommand } from './command.ts';
 import { aboutClients } from './other-clients.ts';
@@ -129,7 +129,7 @@ const HANDLERS: Readonly<Record<CommandClass, Handler>> = {
   select: (connection) => (mayPipelineSelect(connection) ? pipeline : setUpConnection)(connection),
   login: logIn,
   blocking: single(block),
-  wait: single((connection, command) => ask(connection, new Step(command, 'local'), 'blocked')),
+  wait: single(awaitReplicas),
   clients: single(aboutClients),
   unrepeatable: alone('unrepeatable'),
   subscription: (connection) => subscribe(connection, takeSameClass(connection.input)),

@@ -35,7 +35,7 @@ export function* changeState(
   settleLogin(connection, setup.login !== login);
 }
 
-/** Writers don't wait for a client during its first login, or during the logins that directly follow it.
+/** Writers may pass a client during its first login, or during the logins that directly follow it.
  *  So if that client has left, its writes must not run after a failure (connections/departures.ts). */
 function settleLogin(connection: Connection, hasLoggedIn: boolean): void {
   const { input, hasInputEnded, isAdmitted } = connection;

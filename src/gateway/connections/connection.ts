@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Session } from '../batches/sessions.ts';
 import type { Link, LinkedNode, LinkOwner } from '../cluster/link.ts';
+import type { Command } from '../commands/command.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
 import type { Task } from '../tasks.ts';
@@ -13,9 +14,20 @@ import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
 import { Output } from './output.ts';
 import { Setup } from './setup.ts';
 import type { Subscriptions } from './subscriptions.ts';
+import { EXAMINED_BYTES_MAX, type Keys, keysWrittenBy } from './written-keys.ts';
 
 /** What a connection's task is doing. */
 export type Activity = 'idle' | 'reading' | 'writing' | 'blocked' | 'relayed';
+
+/** A connection's batch (batches/batch.ts). */
+export interface CurrentBatch {
+  /** Whether all commands in flight may simply run again. */
+  readonly isOnlyReading: boolean;
+  /** Whether all steps are on their way to the node, which will append them in one turn. */
+  readonly isOnItsWay: boolean;
+  readonly isPop: boolean;
+  unansweredCommands(): Command[];
+}
 
 /** If a client has closed both directions, a reply causes a TCP reset. That reset arrives within this
  *  many batches. */
@@ -48,8 +60,8 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   wrongPasswords = 0;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
-  /** Tells whether all commands in flight may simply run again; null between batches. */
-  batch: { readonly isOnlyReading: boolean } | null = null;
+  /** Null between batches. */
+  batch: CurrentBatch | null = null;
   /** When a command was last held up by a failure. */
   failedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -67,6 +79,8 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   private task: Task | null = null;
   private currentState: ClientState = 'open';
   private batchesAfterEnd = 0;
+  /** Whether a later write to one of its keys has started since the client left. */
+  private hasFollower = false;
   /** The session and the last number of the latest batch, if its stored replies are large enough to need
    *  an acknowledgement. */
   private unacknowledged: { readonly session: Session; readonly sequence: number } | null = null;
@@ -111,8 +125,11 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     return traitsOf[this.state].hasInputEnded;
   }
 
-  get isHalfClosed(): boolean {
-    return this.state === 'halfClosed';
+  /** Whether the client has left, and its commands are dropped if its link fails. It may have sent them
+   *  again on a new connection, or a later write may have been applied. */
+  get endsWithLink(): boolean {
+    if (this.state === 'givenUp') return this.hasFollower || !this.isStillReading;
+    return this.state === 'halfClosed' && this.hasFollower;
   }
 
   /** Whether the client has left, and its commands wait for yet another login. One wrong password doesn't
@@ -151,7 +168,9 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   }
 
   abandon(): void {
-    if (this.state !== 'abandoned') this.enter('abandoned');
+    if (this.state === 'abandoned') return;
+    this.enter('abandoned');
+    this.wake();
   }
 
   expel(): void {
@@ -162,7 +181,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
    *  input would reset the connection, and cost the client its last replies. */
   finish(): void {
     if (!this.takesReplies) return;
-    this.enter('ending');
+    this.enter(this.output.isDiscarded ? 'closed' : 'ending');
     this.output.end();
     this.wake();
   }
@@ -184,7 +203,13 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
 
   destroy(): void {
     if (this.state !== 'closed') this.stream.destroy();
-    this.onClose();
+    this.close();
+  }
+
+  private close(): void {
+    if (this.state !== 'closed') this.enter('closed');
+    this.output.discard();
+    this.wake();
   }
 
   /** Ends the connection and its task immediately. */
@@ -253,19 +278,47 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     const { departure, unsent } = traitsOf[this.state];
     if (departure === null) return null;
     const hasMore = unsent === 'run' && activity !== 'relayed' && input.mayWrite;
-    // A client that isn't logged in can't write, so it must not delay the clients that can.
+    const mayWrite = this.task !== null && (activity === 'writing' || hasMore);
+    if (!mayWrite || this.isBulkLoad) return null;
+    // A client that isn't logged in can't write, so it must hardly delay the clients that can.
     const isStranger = !this.isAdmitted || (this.isInFirstLogins && this.awaitsLogin);
-    const mayBeUser = !isStranger || this.link === null;
-    const mayWrite = this.task !== null && mayBeUser && (activity === 'writing' || hasMore);
-    return mayWrite && !this.isBulkLoad ? departure : null;
+    if (!isStranger || this.link === null) return departure;
+    return this.awaitsLogin && unsent === 'run' ? 'stranger' : null;
   }
 
-  /** Whether the client still reads replies after closing its side, and has much input left. It hasn't
-   *  given up, and may need several more minutes. */
-  private get isBulkLoad(): boolean {
-    const isReading = this.batchesAfterEnd > RESET_BATCHES && !this.hasJustFailed;
-    return isReading && this.input.backlogBytes > SMALL_BYTES;
+  /** Whether the client still reads replies after closing its side. */
+  private get isStillReading(): boolean {
+    return this.batchesAfterEnd > RESET_BATCHES && !this.output.isDiscarded;
   }
+
+  /** Whether such a client has much input left. It hasn't given up, and may need several more minutes. */
+  private get isBulkLoad(): boolean {
+    return this.isStillReading && !this.hasJustFailed && this.input.backlogBytes > SMALL_BYTES;
+  }
+
+  // What `Departures` asks of a writer.
+
+  get hasSentAll(): boolean {
+    return this.batch?.isOnItsWay === true && !this.input.mayWrite;
+  }
+
+  get node(): LinkedNode | null {
+    return this.link?.node ?? null;
+  }
+
+  writtenKeys(): Keys {
+    const { batch, context, hasInputEnded, input } = this;
+    const later = hasInputEnded ? input.peekAll(EXAMINED_BYTES_MAX) : [];
+    if (later === null) return 'all';
+    const current = batch?.unansweredCommands().map(({ bytes }) => bytes) ?? [];
+    return keysWrittenBy([...current, ...later], context.tracker.requestLimits);
+  }
+
+  noteFollower(): void {
+    this.hasFollower = true;
+  }
+
+  // Batches.
 
   /** @returns the time at which the batch begins */
   beginBatch(activity: Activity): number {
@@ -283,7 +336,6 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
 
   noteFailure(): void {
     this.failedAtMs = this.context.clock.now();
-    this.context.departures.noteFailure();
   }
 
   get hasJustFailed(): boolean {
@@ -308,9 +360,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
 
   readonly send = (bytes: Uint8Array): void => {
     this.trafficBytes += bytes.length;
-    if (!this.takesReplies || bytes.length === 0) return;
-    if (this.hasInputEnded && this.mayWithhold(bytes)) this.output.withhold(bytes);
-    else this.output.write(bytes);
+    if (this.takesReplies && bytes.length > 0) this.output.write(bytes);
   };
 
   readonly deliver = (messages: Uint8Array): void => {
@@ -320,12 +370,6 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
       this.output.deliver(messages);
     }
   };
-
-  private mayWithhold({ length }: Uint8Array): boolean {
-    const bytes = length + this.output.withheldBytes + this.input.backlogBytes;
-    const mayWrite = this.activity === 'writing' || this.input.mayWrite;
-    return bytes <= SMALL_BYTES && !this.hasJustFailed && mayWrite;
-  }
 
   get isBackedUp(): boolean {
     return this.output.bufferedBytes > 0;
@@ -449,9 +493,9 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   }
 
   onEnd(): void {
-    const { clock, departures } = this.context;
+    const { clock, usualWait } = this.context;
     const waitedMs = clock.now() - Math.min(this.lastArrival.atMs, this.batchBeganMs);
-    const hasWaited = waitedMs > departures.usualWaitMs;
+    const hasWaited = waitedMs > usualWait.ms;
     if (this.state === 'open') this.enter(hasWaited ? 'givenUp' : 'halfClosed');
     else if (this.state === 'dismissed') this.enter('abandoned');
     this.wake();
@@ -462,8 +506,22 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   }
 
   onClose(): void {
-    if (this.state !== 'closed') this.enter('closed');
-    this.output.discard();
-    this.wake();
+    if (this.outlivesReset) {
+      this.output.discard();
+      this.onEnd();
+    } else this.close();
+  }
+
+  /** Whether the writes that have arrived still run after the connection has broken. A reply is enough to
+   *  break it if the client has closed both directions. They don't run if the client waits for an element
+   *  or has stopped reading, because then it has died or given up. */
+  private get outlivesReset(): boolean {
+    const { activity, batch, input } = this;
+    if (traitsOf[this.state].unsent !== 'run' || this.task === null) return false;
+    if (activity === 'relayed' || this.subscriptions !== null) return false;
+    if (activity === 'blocked' || batch?.isPop || this.isOutputFull) return false;
+    // Later writers would have to wait for all that the gateway has read ahead.
+    if (input.backlogBytes > 2 * this.context.tracker.limits.clientPipelineBytesMax) return false;
+    return activity === 'writing' || input.mayWrite;
   }
 }

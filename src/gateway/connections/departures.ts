@@ -1,32 +1,35 @@
 import type { Clock } from '../../platform/clock.ts';
-import { SCRIPT_MS, USUAL_WAIT_MAX_MS, USUAL_WAIT_MIN_MS } from '../constants.ts';
+import { SCRIPT_MS, SLOW_LOGINS_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
+import { type Keys, overlap } from './written-keys.ts';
 
 /*
- * A program that has given up on `SET order pending` may write `paid` on a new connection. The first
- * write must then run first, or never. But a script that sends a command and closes hasn't given up, and
- * must delay no other client. So a write that was sent after a client had left waits as follows:
+ * The commands of a client that has left run in their order of arrival. So a write waits for the clients
+ * that left before it arrived, and for no others: no write starves or deadlocks. The wait depends on how
+ * the client has left (lifecycle.ts):
  *
- *     the client has                      the write waits for it
- *     ──────────────────────────────────  ───────────────────────────────────────────────────────────
- *     waited unusually long, or is gone   always
- *     only sent and closed                if a failure or a stall has come since, or after `SCRIPT_MS`
+ *     departure   which writes wait                    until its writes are
+ *     ──────────  ───────────────────────────────────  ───────────────────────────────────────────
+ *     givenUp     all                                  applied or cancelled
+ *     halfClosed  those that share a key with it       on their way, ahead of the waiting write
+ *                 all, from `SCRIPT_MS` after it left  applied or cancelled
+ *     stranger    those that share a key with it       as above, or until a password is refused
  *
- * After a failure, that rule alone would run one script per round trip. So scripts that send at about the
- * same time don't wait for each other.
- *
- * After a wrong password, a node delays logins. That is no stall. And no write waits for a client that
- * has left and is guessing passwords: that client is abandoned instead.
- *
- * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
+ * No write waits for a client that is guessing passwords: that client is abandoned instead.
  */
 
-export type Departure = 'halfClosed' | 'givenUp';
+export type Departure = 'givenUp' | 'halfClosed' | 'stranger';
 
 export interface Writer extends Waiter {
-  readonly isHalfClosed: boolean;
-  readonly awaitsLogin: boolean;
   readonly isGuessing: boolean;
+  /** Whether all its remaining writes are on their way to a node, which will append them in one turn. */
+  readonly hasSentAll: boolean;
+  /** The node of its link. */
+  readonly node: unknown;
+  /** The keys of its remaining writes. */
+  writtenKeys(): Keys;
+  /** Called when a later write has started. If its own link fails, it must not send its writes again. */
+  noteFollower(): void;
   abandon(): void;
 }
 
@@ -37,139 +40,77 @@ export interface Moment {
   readonly atMs: number;
 }
 
-/** How much a new measurement changes the average time of a write. */
-const SMOOTHING = 1 / 8;
-
-const oldestOf = (records: ReadonlyMap<Writer, Moment>): Moment | undefined =>
-  records.size === 0 ? undefined : records.values().next().value;
+interface Departed extends Moment {
+  readonly client: Writer;
+  readonly keys: Keys;
+  departure: Departure;
+  /** The writers to wake when this client may no longer be in their way. */
+  readonly waiters: Set<Writer>;
+}
 
 /** The clients that have left while their writes may still be applied. */
 export class Departures {
   /** The number of departures so far. */
   count = 0;
   private readonly clock: Clock;
-  /** Oldest first. A half-closed client that is abandoned later is in both. */
-  private readonly unsettled: Readonly<Record<Departure, Map<Writer, Moment>>> = {
-    halfClosed: new Map(),
-    givenUp: new Map(),
-  };
-  /** Those of them that were guessing passwords. */
-  private readonly guessers = new Set<Writer>();
-  /** The writers that wait, each with the arrival of its write. */
-  private readonly waiters = new Map<Writer, Moment>();
-  /** The `count` at the last failure or stall. */
-  private troubledCount = 0;
-  /** The average time from sending a write to its reply; null before the first. */
-  private writeMs: number | null = null;
-  private repliedAtMs = Number.NEGATIVE_INFINITY;
-  private wrongPasswordAtMs = Number.NEGATIVE_INFINITY;
+  /** Oldest first. */
+  private readonly unsettled = new Map<Writer, Departed>();
+  /** Until this time, the nodes are assumed to delay logins because of a wrong password. */
+  private slowLoginsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.clock = clock;
   }
 
   get size(): number {
-    const { givenUp, halfClosed } = this.unsettled;
-    return givenUp.size + halfClosed.size + this.waiters.size;
-  }
-
-  /** The longest wait for a reply that is still normal. A longer wait suggests a failure. */
-  get usualWaitMs(): number {
-    return Math.min(USUAL_WAIT_MIN_MS + 2 * (this.writeMs ?? 0), USUAL_WAIT_MAX_MS);
+    return this.unsettled.size;
   }
 
   /** Records a client's state. @param departure null if no write of the client can be applied any more */
   update(client: Writer, departure: Departure | null): void {
-    const { givenUp, halfClosed } = this.unsettled;
-    if (departure !== null) {
-      const records = this.unsettled[departure];
-      if (!records.has(client))
-        records.set(client, { count: this.count++, atMs: this.clock.now() });
-      if (!client.isGuessing) return;
-      this.guessers.add(client);
-      for (const [writer, arrival] of this.waiters) this.abandonIfInTheWay(client, writer, arrival);
+    const known = this.unsettled.get(client);
+    if (known === undefined) {
+      if (departure === null) return;
+      const [count, atMs, keys] = [this.count++, this.clock.now(), client.writtenKeys()];
+      this.unsettled.set(client, { count, atMs, client, keys, departure, waiters: new Set() });
       return;
     }
-    this.guessers.delete(client);
-    const wasUnsettled = [halfClosed.delete(client), givenUp.delete(client)].includes(true);
-    if (wasUnsettled) this.wakeAllowed();
-  }
-
-  /** Whether a write may start. If not, its client is woken when it may. */
-  allows(writer: Writer, arrival: Moment): boolean {
-    this.detectStall();
-    if (!this.mustWait(writer, arrival)) return true;
-    this.waiters.set(writer, arrival);
-    for (const guesser of this.guessers) this.abandonIfInTheWay(guesser, writer, arrival);
-    return false;
-  }
-
-  /** Called when any client meets a failure. */
-  noteFailure(): void {
-    this.troubledCount = this.count;
-  }
-
-  /** Called when any client's write is answered. */
-  noteReply(tookMs: number): void {
-    this.detectStall();
-    const averageMs = this.writeMs ?? tookMs;
-    this.writeMs = averageMs + SMOOTHING * (tookMs - averageMs);
-    this.repliedAtMs = this.clock.now();
+    if (departure !== known.departure || client.hasSentAll || client.isGuessing) wakeWaiters(known);
+    if (departure === null) this.unsettled.delete(client);
+    else known.departure = departure;
   }
 
   /** Called when a node refuses any client's password. */
   noteWrongPassword(): void {
-    this.wrongPasswordAtMs = this.clock.now();
+    this.slowLoginsUntilMs = this.clock.now() + SLOW_LOGINS_MS;
+    for (const one of this.unsettled.values()) if (one.departure === 'stranger') wakeWaiters(one);
   }
 
-  private abandonIfInTheWay(guesser: Writer, writer: Writer, arrival: Moment): void {
-    const { givenUp, halfClosed } = this.unsettled;
-    const isInTheWay = this.mustWaitFor(
-      givenUp.get(guesser),
-      halfClosed.get(guesser),
-      writer,
-      arrival,
-    );
-    if (!isInTheWay || !guesser.isGuessing) return;
-    guesser.abandon();
-    guesser.wake();
-  }
-
-  /** A stall: a half-closed client has waited unusually long, and no write was answered meanwhile. */
-  private detectStall(): void {
-    const { halfClosed } = this.unsettled;
-    if (halfClosed.size === 0) return;
-    const nowMs = this.clock.now();
-    const areLoginsDelayed = nowMs - this.wrongPasswordAtMs < SCRIPT_MS;
-    for (const [client, { atMs }] of halfClosed) {
-      if (areLoginsDelayed && client.awaitsLogin) continue;
-      if (nowMs - Math.max(atMs, this.repliedAtMs) > this.usualWaitMs) this.noteFailure();
-      return;
+  /** Whether a write may start. If not, its client is woken when it should ask again. */
+  allows(writer: Writer, arrival: Moment): boolean {
+    if (this.unsettled.size === 0) return true;
+    const keys = writer.writtenKeys();
+    const areLoginsSlow = this.clock.now() < this.slowLoginsUntilMs;
+    const ahead: Writer[] = [];
+    let awaited: Departed | null = null;
+    for (const one of this.unsettled.values()) {
+      const { atMs, client, count, departure } = one;
+      if (count >= arrival.count) break;
+      if (departure === 'stranger' && areLoginsSlow) continue;
+      const isOverdue = departure === 'halfClosed' && arrival.atMs - atMs > SCRIPT_MS;
+      const mustSettle = departure === 'givenUp' || isOverdue;
+      if (!mustSettle && !overlap(one.keys, keys)) continue;
+      if (!mustSettle && client.hasSentAll && client.node === writer.node) ahead.push(client);
+      else awaited = one;
+      if (client.isGuessing) client.abandon();
     }
+    if (awaited !== null) awaited.waiters.add(writer);
+    else for (const client of ahead) client.noteFollower();
+    return awaited === null;
   }
+}
 
-  private mustWait(writer: Writer, arrival: Moment): boolean {
-    const { givenUp, halfClosed } = this.unsettled;
-    return this.mustWaitFor(oldestOf(givenUp), oldestOf(halfClosed), writer, arrival);
-  }
-
-  private mustWaitFor(
-    givenUp: Moment | undefined,
-    script: Moment | undefined,
-    writer: Writer,
-    { atMs, count }: Moment,
-  ): boolean {
-    if (givenUp !== undefined && givenUp.count < count) return true;
-    if (script === undefined || script.count >= count) return false;
-    if (script.count >= this.troubledCount) return atMs - script.atMs > SCRIPT_MS;
-    return !writer.isHalfClosed || atMs - script.atMs > this.usualWaitMs;
-  }
-
-  private wakeAllowed(): void {
-    for (const [writer, arrival] of this.waiters) {
-      if (this.mustWait(writer, arrival)) continue;
-      this.waiters.delete(writer);
-      writer.wake();
-    }
-  }
+function wakeWaiters({ waiters }: Departed): void {
+  for (const writer of waiters) writer.wake();
+  waiters.clear();
 }

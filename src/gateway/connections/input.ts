@@ -58,6 +58,18 @@ export class Input {
     return !this.needsChunk || this.chunks.length > 0;
   }
 
+  /** All input that hasn't been taken; null if much of it is unparsed, or the parser has dropped some. */
+  peekAll(backlogBytesMax: number): readonly Uint8Array[] | null {
+    const { chunks, commands } = this;
+    const { rest } = this.parser;
+    if (rest === null || this.backlogBytes > backlogBytesMax) return null;
+    return [
+      ...Array.from({ length: commands.length }, (_, at) => commands.at(at).bytes),
+      rest,
+      ...Array.from({ length: chunks.length }, (_, at) => chunks.at(at)),
+    ];
+  }
+
   get beginsWithLogin(): boolean {
     return this.commands.peek()?.kind === 'login';
   }

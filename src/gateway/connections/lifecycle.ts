@@ -1,12 +1,13 @@
 import type { Departure } from './departures.ts';
 
-/** The life of a client's connection. Only `Connection.enter` changes the state. */
+/** The life of a client's connection. Only `Connection.enter` changes the state. A reset counts as closing
+ *  the sending side, unless the client is blocked (`Connection.outlivesReset`). */
 export type ClientState =
   | 'open'
   /** The client has sent its commands and closed its side, as scripts do. It is served like any other. */
   | 'halfClosed'
-  /** The client has closed its side after an unusually long wait for a reply. It is still served, and
-   *  later writers wait for it. */
+  /** The client has closed its side after an unusually long wait for a reply. It is served until its
+   *  link fails, and all later writers wait for it. */
   | 'givenUp'
   /** The client has closed its side, and no more of its commands are applied. Its replies still say
    *  truthfully which were applied. */

@@ -1,23 +1,15 @@
-import { ByteWriter } from '../../base/bytes/bytes.ts';
 import type { Stream } from '../../platform/network.ts';
 import { MessageQueue, sliceBytesFor, writeSlices } from '../../protocol/fanout/message-queue.ts';
 import { sharedBytesMinOf } from '../../protocol/fanout/shared-messages.ts';
-import { WITHHOLD_MS } from '../constants.ts';
 import type { BufferBudget, BufferUser } from './buffer-budget.ts';
 
-/**
- * The replies on their way to one client.
- *
- * A script may send a few commands and close without reading. A reply would then reset the connection
- * before the later commands have run, whereas Redis runs such commands together. So replies can be
- * withheld.
- */
+/** The replies on their way to one client. */
 export class Output {
   private readonly stream: Stream;
   /** For how long the client has read none of its waiting replies; 0 if it has none. */
   unreadMs = 0;
-  private withheld: ByteWriter | null = null;
-  private withheldMs = 0;
+  /** Whether the stream has closed, so that replies are dropped. Only `discard` changes it. */
+  isDiscarded = false;
   /** For how long the client has left the same replies unread, or has had none. */
   private quietMs = 0;
   private lastUnsentBytes = 0;
@@ -36,7 +28,7 @@ export class Output {
 
   /** The length of the output that waits for the client. */
   get bufferedBytes(): number {
-    return this.stream.bufferedBytes + (this.queue?.bytes ?? 0);
+    return this.isDiscarded ? 0 : this.stream.bufferedBytes + (this.queue?.bytes ?? 0);
   }
 
   /** The part of that whose memory counts among the shared messages. */
@@ -44,27 +36,14 @@ export class Output {
     return this.queue === null ? 0 : this.queue.bytes - this.queue.ownBytes;
   }
 
-  get withheldBytes(): number {
-    return this.withheld?.length ?? 0;
-  }
-
   /** The bytes that the operating system hasn't taken yet. */
   get unsentBytes(): number {
     return this.bufferedBytes + (this.stream.writingBytes ?? 0);
   }
 
-  withhold(bytes: Uint8Array): void {
-    this.withheld = (this.withheld ?? new ByteWriter()).raw(bytes);
-  }
-
   write(bytes: Uint8Array): void {
     // Equal replies leave the same number of bytes unsent, though the client has read.
     this.agedUnsentBytes = 0;
-    this.flush();
-    this.append(bytes);
-  }
-
-  private append(bytes: Uint8Array): void {
     if (this.queue === null) this.stream.write(bytes);
     else this.queue.add(bytes);
   }
@@ -104,33 +83,23 @@ export class Output {
 
   /** Ends the stream after all output. */
   end(): void {
-    this.flush();
     this.isEnding = true;
     if (this.queue === null) this.stream.end();
   }
 
   /** Called when the stream has closed. */
   discard(): void {
+    this.isDiscarded = true;
     this.queue?.clear();
     this.queue = null;
   }
 
-  /** Sends the withheld replies. */
-  flush(): void {
-    if (this.withheld !== null) this.append(this.withheld.view());
-    this.withheld = null;
-    this.withheldMs = 0;
-  }
-
-  /** Called regularly. Sends the withheld replies after `WITHHOLD_MS`, because the client may be
-   *  reading. */
+  /** Called regularly. */
   age(elapsedMs: number): void {
     const { unsentBytes } = this;
     const isUnread = unsentBytes > 0 && unsentBytes === this.agedUnsentBytes;
     this.unreadMs = isUnread ? this.unreadMs + elapsedMs : 0;
     this.agedUnsentBytes = unsentBytes;
-    if (this.withheld !== null) this.withheldMs += elapsedMs;
-    if (this.withheldMs > WITHHOLD_MS) this.flush();
   }
 
   /**

@@ -103,6 +103,7 @@ export class NodeNetwork implements Network {
         });
       }
       stream.reportTo(accept(stream, remote));
+      if (this.tls === null) stream.reportArrived();
     });
     // An error after the start concerns only one incoming connection. The server keeps listening.
     server.on('error', (error) => server.listening && this.onListenerError(error));

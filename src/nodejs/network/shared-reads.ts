@@ -1,3 +1,4 @@
+import { readSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { Duplex } from 'node:stream';
 
@@ -49,6 +50,25 @@ export function readInto(socket: Socket, buffer: Uint8Array, receive: Receiver):
   // `pause` stops at once, so a paused TLS connection would no longer notice that its client has left.
   const { pause, read, resume } = Duplex.prototype;
   Object.assign(socket, 'encrypted' in socket ? { pause, read, resume } : { read });
+}
+
+/**
+ * Reads what the kernel has for a socket that Node hasn't read from yet. It never blocks.
+ * @returns bytes that the next read will overwrite; none at the end of the input; null if nothing is there
+ */
+export function readArrived(socket: Socket): Uint8Array | null {
+  const { fd = -1 } = (socket as { _handle?: { fd?: number } | null })._handle ?? {};
+  if (!sharesMemory || fd < 0) return null;
+  // An empty socket throws EAGAIN, and the stack would be most of its cost.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return PLAINTEXT.subarray(0, readSync(fd, PLAINTEXT, 0, PLAINTEXT.length, null));
+  } catch {
+    return null;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
 
 /** The private properties in which a socket keeps the two parts of the option. */

@@ -5,6 +5,7 @@ import { realTimers } from '../time/real-timers.ts';
 import type { Bridge } from '../tls/bridge.ts';
 import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
+import { readArrived } from './shared-reads.ts';
 import { NEXT_STATES, type StreamState } from './stream-state.ts';
 
 /** Up to this size, pieces written in one turn are joined into one buffer. */
@@ -87,6 +88,17 @@ export class NodeStream implements Stream {
   /** Names the receiver of the events, before the first one. */
   reportTo(handlers: StreamHandlers): void {
     this.handlers = handlers;
+  }
+
+  /** Reports the input that came with a new connection. Node would read it only in its next pass, after
+   *  the input that other clients have sent later. The second read finds the end of a short input. */
+  reportArrived(): void {
+    for (let reads = 0; reads < 2 && this.state === 'open' && !this.isPaused; reads++) {
+      const bytes = readArrived(this.sockets.tcp);
+      if (bytes === null) return;
+      if (bytes.length === 0) this.onEnd();
+      else this.onLent(bytes);
+    }
   }
 
   /** Holds back writes until `attach` names the socket that will carry them. */
@@ -294,6 +306,7 @@ export class NodeStream implements Stream {
 
   private onEnd(): void {
     if (this.isOver || (this.state === 'securing' && this.sockets.mayRedial)) return;
+    if (this.state === 'half-open') return;
     // During a handshake, an error follows.
     if (this.state === 'open') this.enter('half-open');
     this.handlers?.onEnd();

@@ -54,6 +54,10 @@ export class WaitAtAnyNode implements Deferred {
     return this.holders === null ? Math.max(this.untilMs, this.firstCountMs) : this.untilMs;
   }
 
+  get hasWaitedInVain(): boolean {
+    return (this.holders ?? 0) < this.wanted;
+  }
+
   endWait(instead: ErrorReply | null = null): void {
     this.untilMs = Number.NEGATIVE_INFINITY;
     this.instead = instead;

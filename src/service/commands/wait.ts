@@ -49,7 +49,11 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
       const holders = services.view.othersHolding(index);
       return holders >= wanted || isLate ? integer(holders) : null;
     },
-    { isBlocking: true },
+    {
+      isBlocking: true,
+      isInVain: () =>
+        services.view.role !== 'leader' || services.view.othersHolding(index) < wanted,
+    },
   );
   return waiting.proceed(nowMs) ?? waiting;
 };

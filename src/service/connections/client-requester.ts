@@ -1,10 +1,12 @@
 import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { error, type Reply } from '../../base/replies/reply.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
+import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import {
   asLoading,
   droppedReply,
   type ErrorReply,
+  NOT_APPLIED_CODES,
   transactionAborted,
 } from '../../protocol/errors.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
@@ -28,6 +30,9 @@ import { makesRequest } from './waits/delays.ts';
 /** On a connection that a follower's clients share (`nowait`), a reply of up to this size is never
  *  dropped for lack of buffer space. */
 const SHORT_REPLY_BYTES = 4096;
+
+/** After such an error, no further command of an orphaned connection runs. */
+const NOT_SERVED: ReadonlySet<string> = new Set([...NOT_APPLIED_CODES, 'UNKNOWN']);
 
 /** Awaits the requests of one client, and writes all its replies in the order of its commands. */
 export class ClientRequester implements Requester, Sender {
@@ -145,6 +150,12 @@ export class ClientRequester implements Requester, Sender {
     this.replies.widen();
   }
 
+  /** Raises that limit for a write with a short reply. So the writes of a script enter the log together,
+   *  before those of later clients. */
+  widenByOne(): void {
+    this.replies.widenByOne();
+  }
+
   /** Reserves the request's place among the replies. */
   expect(request: Request): void {
     this.replies.push(request);
@@ -198,6 +209,10 @@ export class ClientRequester implements Requester, Sender {
     const { activity, socket } = connection;
     if (fallback.firstReplyMs === Number.POSITIVE_INFINITY && activity.lastCommand !== null) {
       if (makesRequest(activity.lastCommand)) fallback.firstReplyMs = node.now();
+    }
+    if (socket.isOrphaned && NOT_SERVED.has(clusterErrorCode(reply))) {
+      this.replies.withdrawUnsent();
+      socket.finish();
     }
     const answer = reply.kind === 'error' ? this.answerTo(reply) : 'error';
     if (answer === 'loadingThenClose') this.isSentAway = true;

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { bytesOf } from '../../base/bytes/bytes.ts';
+import type { Term } from '../../base/log/ids.ts';
 import { error, type Reply } from '../../base/replies/reply.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import {
@@ -56,6 +57,10 @@ const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
  * to the `Dispatcher`. It pauses while the client has too many commands pending, or too many unread
  * replies. In the second case it still reads ahead (read-ahead.ts), as it does after an outage
  * (unserved/outages.ts).
+ *
+ * The commands that have arrived from a client that has closed still run. If its connection breaks first,
+ * the socket is *orphaned*: it keeps its place and its memory, and drops the replies. The remaining
+ * commands are dropped after a blocked one, and those of an orphan also if the cluster fails it.
  */
 export class ClientSocket implements StreamHandlers, SocketControl {
   readonly charge: MemoryCharge;
@@ -78,6 +83,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private hasJob = false;
   /** Whether the client's gateway must be told not to replace the connection. */
   private isExpelled = false;
+  /** The term in which the socket was orphaned; null if it wasn't. */
+  private orphanedIn: Term | null = null;
   /** Gets all events after `handOver`, which closes this socket. */
   private successor: Successor | null = null;
 
@@ -143,11 +150,38 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   onClose(): void {
     this.successor?.onClose('reset');
+    if (this.outlivesReset) {
+      this.orphanedIn = this.node.view.term;
+      this.flushLater();
+      this.onEnd();
+    } else this.close();
+  }
+
+  private close(): void {
     if (this.isClosed) return;
     this.enter('closed');
     this.connection.output.discard();
     this.late.read(0);
     this.node.clients.closed(this.connection);
+  }
+
+  /** Whether commands are left that must run although the connection has broken. If a client has closed
+   *  both directions, the first reply breaks it. */
+  private get outlivesReset(): boolean {
+    const { awaited, connection } = this;
+    if (this.state !== 'open' || !this.isProgram || !connection.subscribed.isEmpty) return false;
+    if (this.isOutputFull || (awaited?.isBlocking === true && !awaited.isFirstTry)) return false;
+    return this.unparsedBytes > 0 || connection.dispatcher.next.exists;
+  }
+
+  /** Gateways, members and DKVS's own clients reset a connection to cancel its commands. */
+  private get isProgram(): boolean {
+    const { capabilities, isOwnClient } = this.connection;
+    return !(this.stream instanceof LinkStream) && !isOwnClient && !capabilities.nowait;
+  }
+
+  get isOrphaned(): boolean {
+    return this.orphanedIn !== null;
   }
 
   // Gateways.
@@ -214,6 +248,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { input, node } = this;
     const { activity, dispatcher, transaction } = this.connection;
     const { budget } = node.turns;
+    // After an election, the client may have continued at a different node.
+    if (this.orphanedIn !== null && this.orphanedIn !== node.view.term) this.finish();
     while (this.state === 'open' && !this.isFull && !this.isBlocked) {
       if (!budget.spend(1)) {
         this.waitForTurn();
@@ -298,6 +334,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     }
     this.awaited = answer;
     this.node.turns.defer(this, answer);
+    if (this.isOrphaned && answer.endInput === undefined) this.endWait();
   }
 
   /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
@@ -311,6 +348,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       if (this.input.isPaused) this.pauseOrResume();
       return false;
     }
+    // The later commands may rely on what this one was waiting for.
+    if (this.hasInputEnded && this.awaited.hasWaitedInVain) this.finish();
     this.awaited = null;
     this.waitEndedMs = nowMs;
     this.connection.requester.reply(reply);
@@ -381,9 +420,18 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { connection, input } = this;
     // A follower always reads the replies on its shared connection.
     if (connection.capabilities.nowait) return false;
-    if (!this.isOutputFull && !this.node.outages.covers(connection.requester)) return false;
+    const mustRead = this.isOutputFull || this.node.outages.covers(connection.requester);
+    if (!mustRead && !this.mayBeScript) return false;
     if (!input.hasBacklog || input.hasEnded) return true;
     return this.node.clients.readAhead.reserve(connection, input.backlogBytes);
+  }
+
+  /** Whether the client may have sent all its commands and closed. A reply would then reset the connection,
+   *  and the input that the node hasn't read would be lost. */
+  private get mayBeScript(): boolean {
+    const { connection, node } = this;
+    const hasRoom = connection.activity.inputBytes < node.limits.clientPipelineBytesMax;
+    return hasRoom && this.isProgram && connection.permissions !== null;
   }
 
   // Sending.
@@ -411,6 +459,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     this.awaitsFlush = false;
     if (this.state === 'closed') return;
     output.send();
+    if (this.isOrphaned && this.state !== 'open' && !requester.owesReplies) {
+      this.close();
+      return;
+    }
     if ((this.state === 'ending' || this.state === 'hungUp') && !requester.owesReplies) {
       if (output.queuedBytes === 0) this.endStream();
       else this.account();

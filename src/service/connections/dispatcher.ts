@@ -22,6 +22,7 @@ import { redirectFormOf } from '../requests/redirects.ts';
 import type { Request } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ClientConnection } from './client-connection.ts';
+import { hasShortReply } from './memory/short-replies.ts';
 import type { NodeServices } from './node-services.ts';
 import { deferUntilAclApplied } from './waits/await-acl.ts';
 import { delayOf } from './waits/delays.ts';
@@ -344,6 +345,8 @@ export class Dispatcher implements RequestEntrance {
     request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
     this.requestsHeapBytes += request.traits.heapBytes;
     connection.requester.expect(request);
+    if (connection.requester.isFull && hasShortReply(spec.name, args))
+      connection.requester.widenByOne();
     if (addOwnReceivers(request, this.node)) {
       const patterns = this.node.subscriptions.audiences.count('pattern');
       this.node.turns.budget.spend(Math.min(patterns, SLOW_COMMAND_COST));

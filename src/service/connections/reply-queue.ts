@@ -104,6 +104,12 @@ export class ReplyQueue {
     this.replyBytes = Math.max(bytes, this.replyBytes - this.replyBytes / REPLIES_REMEMBERED);
   }
 
+  /** Raises the limit by one, for a command that is known to have a short reply. */
+  widenByOne(): void {
+    if (this.window === this.pending.length && this.window < this.limits.clientPipelineMax)
+      this.window++;
+  }
+
   /** Raises the limit on pending commands, because the client reads its replies. */
   widen(): void {
     this.window = Math.min(2 * this.window, this.limits.clientPipelineMax);

@@ -17,6 +17,8 @@ interface WaitOptions {
   readonly isBlocking?: boolean;
   /** Called if the connection closes during the wait. */
   readonly onAbandon?: () => void;
+  /** Tells `Deferred.hasWaitedInVain`. Default: false. */
+  readonly isInVain?: () => boolean;
 }
 
 /** A deferred reply that is polled until a condition holds, or until a timeout. */
@@ -25,6 +27,7 @@ export class AwaitedReply implements Deferred {
   private readonly untilMs: () => number;
   private readonly check: Check;
   private readonly onAbandon: () => void;
+  private readonly isInVain: () => boolean;
   private hasEnded = false;
   /** The error to reply with because the wait was ended early; null if `check` provides the reply. */
   private instead: ErrorReply | null = null;
@@ -35,12 +38,17 @@ export class AwaitedReply implements Deferred {
   constructor(
     untilMs: number | (() => number),
     check: Check,
-    { isBlocking = false, onAbandon = () => {} }: WaitOptions = {},
+    { isBlocking = false, onAbandon = () => {}, isInVain = () => false }: WaitOptions = {},
   ) {
     this.untilMs = typeof untilMs === 'number' ? () => untilMs : untilMs;
     this.check = check;
     this.isBlocking = isBlocking;
     this.onAbandon = onAbandon;
+    this.isInVain = isInVain;
+  }
+
+  get hasWaitedInVain(): boolean {
+    return this.isInVain();
   }
 
   get isWork(): boolean {

@@ -28,6 +28,8 @@ export interface Deferred {
   schedule?(): void;
   /** Called when the client has closed its side. Without this function, `endWait` is called. */
   endInput?(): void;
+  /** Whether the reply of a blocking command says that it has waited in vain. */
+  readonly hasWaitedInVain?: boolean;
   /** The memory that the command uses until it is answered. */
   readonly bytes?: number;
   /** What the command keeps on the JavaScript heap besides its arguments (heap-use.ts). */

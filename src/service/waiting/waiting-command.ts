@@ -176,6 +176,10 @@ export class WaitingCommand implements Deferred, Requester, Waiter {
     return reply === this.nothing || reply.kind === 'error' ? null : 'took';
   }
 
+  get hasWaitedInVain(): boolean {
+    return this.reply === this.nothing;
+  }
+
   wake(): void {
     if (this.isTrying) this.hasEvents = true;
     else this.try();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { SharedLookup } from '../../../src/nodejs/network/lookup.ts';
@@ -30,6 +30,42 @@ const missingIpv6 = await missingAddress('::1');
 const missingSecond = await missingAddress('127.0.0.2');
 
 describe('node: sockets', () => {
+  it('reports the input and the end of a new connection before later input of an old one', {
+    skip: slow,
+  }, async () => {
+    const events: string[] = [];
+    let listening = false;
+    const listener = new NodeNetwork(fail).listen(
+      { host: '127.0.0.1', port: 0 },
+      (stream) => ({
+        onOpen() {},
+        onBytes: (bytes) => events.push(Buffer.from(bytes).toString()),
+        onEnd() {
+          events.push('end');
+          stream.end();
+        },
+        onDrain() {},
+        onClose: () => events.push('closed'),
+      }),
+      () => {
+        listening = true;
+      },
+    );
+    await until(() => listening);
+    const { port } = listener.address;
+    const old = connect(port, '127.0.0.1').setNoDelay();
+    old.write('hello');
+    await until(() => events.length === 1);
+    await pass(5);
+    // This process accepts nothing while the script runs.
+    const script = `const s = net.connect(${port}, '127.0.0.1').end('first', () => s.destroy())`;
+    spawnSync(process.execPath, ['-e', script]);
+    old.end('second');
+    await until(() => events.filter((event) => event === 'closed').length === 2);
+    listener.close();
+    assert.deepEqual(events.slice(0, 4), ['hello', 'first', 'end', 'second']);
+  });
+
   it('joins what is written in one turn', async () => {
     const network = new NodeNetwork(fail);
     const server = new Recorder();

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { writeTime } from '../../../src/base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
 import { blob } from '../../../src/base/replies/reply.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
+import type { Request } from '../../../src/service/requests/request.ts';
 import { RequestHarness, textOf } from './harness.ts';
 
 const { electionWaitMs } = defaultRequestTiming;
@@ -49,13 +52,18 @@ describe('a read at level index', () => {
     assert.equal(reads.nextDeadlineMs, Infinity);
   });
 
-  test('finds a key until an entry has made it expire, as a write would', () => {
+  test('waits until an entry has made an overdue key expire', () => {
     const harness = new RequestHarness({ reads: 'index' });
     harness.apply('SET a 1 PX 100');
     harness.pass(200);
     harness.submit('GET a');
     confirm(harness, 1, 1);
-    harness.expectAnswers('GET a: 1');
+    harness.expectAnswers();
+    const { record } = harness.parse('SET b 2') as Request;
+    writeTime(record, ENTRY_HEADER_BYTES, harness.nowMs);
+    harness.apply(record);
+    confirm(harness, 1, 1);
+    harness.expectAnswers('GET a: null');
   });
 
   test('goes to the log if no round can begin', () => {

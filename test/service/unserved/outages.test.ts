@@ -115,7 +115,8 @@ describe('an outage', { skip: slow }, () => {
       const { world, leader, followers } = inMode('standalone', timingFor(50, 3000));
       const client = clientAfter(world, begin === freeze ? followers[0] : leader, 'SET warm up');
       begin(world, leader);
-      pipeline(client, ...times(100, (at) => `SET k${at} old`));
+      // A new connection sends on only a few commands whose replies may be long.
+      pipeline(client, ...times(100, (at) => `GETSET k${at} old`));
       world.run(1200);
       client.end();
       world.run(10);
@@ -406,7 +407,8 @@ describe('a client that has closed its side loses no write', { skip: slow }, () 
     it(name, () => {
       const { world, leader, followers } = inMode();
       const client = clientAfter(world, followers[0], 'SET warm up');
-      pipeline(client, ...times(1000, () => 'INCR n'));
+      // INCR would enter the log all at once, before the event.
+      pipeline(client, ...times(1000, () => 'INCRBYFLOAT n 1'));
       client.end();
       world.until(() => client.replies.length > 10);
       happen(world, leader, followers[0]);

@@ -298,7 +298,7 @@ describe('clients that wait for one key', () => {
     assert.deepEqual(replies(world, leaving), ['(nil)']);
   });
 
-  test('the later commands of one that has left take only what is there', () => {
+  test('the later commands of one that has left are dropped', () => {
     const { world, leader } = started(16);
     const other = world.client(leader);
     other.ask('RPUSH', 'full', 'x');
@@ -306,7 +306,8 @@ describe('clients that wait for one key', () => {
     for (const key of ['k', 'none', 'full']) client.send('BLPOP', key, '0');
     client.end();
     assert.ok(world.until(() => client.closed));
-    assert.deepEqual(client.replies.map(show), ['(nil)', '(nil)', '[$full $x]']);
+    assert.deepEqual(client.replies.map(show), ['(nil)']);
+    assert.equal(other.ask('LLEN', 'full'), ':1');
     assert.equal(other.ask('RPUSH', 'none', 'y'), ':1');
     world.run(50);
     assert.equal(other.ask('LLEN', 'none'), ':1');

@@ -95,16 +95,13 @@ describe('a program at a gateway', () => {
     assert.equal(broken({ outcomes: [{ kind: 'unavailable', reason: 'NOAUTH log in' }] }), 'R22');
   });
 
-  test("objects to a command that isn't run, unless the cluster lacks MULTI (R22)", () => {
+  test("objects to a command that isn't run, whatever was refused before it (R22)", () => {
     const notRun: Outcome = { kind: 'refused', text: 'ERR not run, because the MULTI before it' };
     const after = (reason: string): Outcome[] => [{ kind: 'unavailable', reason }, notRun];
     assert.equal(broken({ outcomes: [notRun] }), 'R22');
     assert.equal(broken({ outcomes: after('LOADING') }), 'R22');
     assert.equal(broken({ outcomes: after('ERR ONCE needs feature level 2: start n1') }), 'R22');
-    assert.equal(
-      broken({ outcomes: after('ERR MULTI needs feature level 5: start n1') }),
-      undefined,
-    );
+    assert.equal(broken({ outcomes: after('ERR MULTI needs feature level 5: start n1') }), 'R22');
   });
 
   test('objects to a refusal and a long delay while only one node fails (L21)', () => {

@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { slow } from '../amount.ts';
+import { GatewayWorld, type Program } from './gateway-world.ts';
+
+// The commands of a client that has closed run in their order of arrival, while the cluster is healthy.
+// They are dropped after a blocked command, and once their link has failed.
+
+const ENTRANCES = ['the leader', 'a follower', 'the gateway'] as const;
+type Entrance = (typeof ENTRANCES)[number];
+
+function setUp(entrance: Entrance) {
+  const world = new GatewayWorld({
+    prepare: (one) => {
+      one.follower = 'standalone';
+      one.secret = new Uint8Array(32).fill(7);
+    },
+  });
+  // A pipeline must arrive in one piece.
+  Object.assign(world.network.options, { splitChance: 0 });
+  const node = entrance === 'the leader' ? world.leader! : world.followers[0]!;
+  const address = entrance === 'the gateway' ? GATEWAY : node.place;
+  const connect = (...lines: string[]) => world.programAt(address, ...lines);
+  return { connect, world };
+}
+
+/** Closes both directions, so that the first reply resets the connection. */
+function close(program: Program): void {
+  program.onChange = () => program.abandon();
+  program.end();
+}
+
+const times = (count: number, ...lines: string[]) => Array(count).fill(lines).flat();
+
+for (const entrance of ENTRANCES) {
+  describe(`at ${entrance}`, { skip: slow }, () => {
+    for (const [what, lines] of [
+      ['writes', times(500, 'INCR n')],
+      ['reads and writes', times(500, 'GET n', 'INCR n')],
+      ['transactions', times(500, 'MULTI', 'INCR n', 'EXEC')],
+    ] as const)
+      for (const how of ['closes', 'resets the connection at the first reply'] as const)
+        test(`500 ${what} all run if their client ${how}`, () => {
+          const { connect, world } = setUp(entrance);
+          const script = connect('SET n 0');
+          script.pipeline('CLIENT SETNAME script', ...lines);
+          if (how === 'closes') close(script);
+          else script.onChange = () => script.abandon();
+          world.run(500);
+          assert.equal(world.direct('GET n'), '$500');
+          assert.doesNotMatch(connect().call('CLIENT LIST'), /name=script/);
+        });
+
+    for (const line of [
+      'BLPOP permit 0',
+      'BLMOVE permit taken LEFT LEFT 0',
+      'XREAD BLOCK 0 STREAMS s $',
+      'WAIT 5 0',
+    ])
+      for (const leave of ['end', 'abandon'] as const)
+        test(`a write after ${line} doesn't run if the client leaves with ${leave}()`, () => {
+          const { connect, world } = setUp(entrance);
+          const worker = connect('SET k before');
+          worker.pipeline(line, 'SET k after');
+          world.run(50);
+          worker[leave]();
+          world.run(100);
+          assert.ok(worker.closed);
+          assert.equal(world.direct('GET k'), '$before');
+        });
+
+    test("a write after a pop doesn't run if the client has closed before the pop found nothing", () => {
+      const { connect, world } = setUp(entrance);
+      const script = connect();
+      script.pipeline('SET k before', 'BLPOP permit 0', 'SET k after');
+      script.end();
+      assert.equal(script.take(3), '+OK (nil) (closed)');
+      assert.equal(world.direct('GET k'), '$before');
+    });
+
+    test('a write after a pop runs if the pop has found an element', () => {
+      const { connect, world } = setUp(entrance);
+      const script = connect('RPUSH permit 1');
+      script.pipeline('BLPOP permit 0', 'SET k after');
+      script.end();
+      assert.equal(script.take(2), '[$permit $1] +OK');
+      assert.equal(world.direct('GET k'), '$after');
+    });
+
+    test('a write after a pop that has timed out runs while the client stays', () => {
+      const { connect } = setUp(entrance);
+      assert.equal(connect().call('BLPOP permit 0.01', 'INCR n'), '(nil) :1');
+    });
+
+    for (const [what, before] of [
+      ['alone', []],
+      ['after a login', ['AUTH ann secret']],
+      ['after 200 writes', times(200, 'INCR n')],
+    ] as const)
+      test(`a write ${what} comes before one that is sent 10 ms after its client has closed`, () => {
+        const { connect, world } = setUp(entrance);
+        world.direct('ACL SETUSER ann on >secret ~* +@all');
+        const steady = connect('AUTH ann secret', 'SET k none');
+        const hosts = [GATEWAY.host, ...world.nodes.map(({ place }) => place.host)];
+        world.network.shapeAll(hosts, { roundTripMs: 16, megabitsPerSecond: 1000 });
+        for (let i = 0; i < 5; i++) {
+          const script = connect();
+          script.pipeline(...before, 'SET k old');
+          close(script);
+          world.run(10);
+          assert.equal(steady.call('SET k new'), '+OK');
+          world.run(500);
+          assert.equal(steady.call('GET k'), '$new');
+        }
+      });
+  });
+}
+
+describe('at a node', { skip: slow }, () => {
+  test('the rest of a pipeline is dropped if the leader fails after the client has closed', () => {
+    const { connect, world } = setUp('a follower');
+    const script = connect('SET n 0');
+    const hosts = world.nodes.map(({ place }) => place.host);
+    world.network.shapeAll(hosts, { roundTripMs: 16, megabitsPerSecond: 1000 });
+    script.pipeline(...times(500, 'GET n', 'INCR n'));
+    close(script);
+    world.until(() => script.closed);
+    world.run(5);
+    world.kill(world.leader!);
+    world.run(3000);
+    const count = Number(world.direct('GET n').slice(1));
+    assert.ok(count > 0 && count < 100, `${count} writes have run`);
+  });
+
+  test("a client that has died doesn't keep its place with a wait that never ends", () => {
+    const { connect, world } = setUp('the leader');
+    const script = connect('CLIENT SETNAME script');
+    script.pipeline(...times(100, 'GET n', 'INCR n'), 'WAIT 5 0', 'SET n 0');
+    close(script);
+    world.run(500);
+    assert.equal(world.direct('GET n'), '$100');
+    assert.doesNotMatch(connect().call('CLIENT LIST'), /name=script/);
+  });
+});
+
+describe('while the leader is frozen, the gateway', { skip: slow }, () => {
+  for (const [how, isNew] of [
+    ['an open', false],
+    ['a new', true],
+  ] as const)
+    for (const [tries, waitMs] of [
+      [1, 250],
+      [1, 50],
+      [3, 40],
+    ] as const)
+      test(`runs a resent write once: ${tries} × ${waitMs} ms on ${how} connection`, () => {
+        const world = new GatewayWorld();
+        world.program('SET n 0');
+        const open = Array.from({ length: tries }, () => world.program('PING'));
+        world.leader!.process!.pause();
+        for (let i = 0; i < tries; i++) {
+          const program = isNew ? world.program() : open[i]!;
+          program.pipeline('INCR n');
+          world.run(waitMs);
+          assert.deepEqual(program.unread, []);
+          close(program);
+        }
+        const again = world.program();
+        assert.equal(again.call('INCR n'), ':1');
+        world.repair();
+        assert.equal(again.call('GET n'), '$1');
+      });
+
+  test('still serves a script that has only closed its sending side', () => {
+    const world = new GatewayWorld();
+    const script = world.program('SET n 0');
+    world.leader!.process!.pause();
+    script.pipeline('INCR n');
+    script.end();
+    assert.equal(script.take(), ':1');
+  });
+
+  test("doesn't resend a script's write once a later write to its key has started", () => {
+    const world = new GatewayWorld();
+    const [script, steady] = [world.program('SET k none'), world.program('SET k none')];
+    world.leader!.process!.pause();
+    script.pipeline('SET k old');
+    script.end();
+    world.run(10);
+    assert.equal(steady.call('SET k new'), '+OK');
+    assert.match(script.take(), /^-LOADING /);
+    world.repair();
+    assert.equal(steady.call('GET k'), '$new');
+  });
+});
