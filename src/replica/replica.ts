@@ -390,9 +390,10 @@ export class Replica {
       driver.work(nowMs);
       service.wakeWaiters();
       driver.carryOut();
-    } else if (this.view.log !== null) {
-      // The node is halted. Stale reads may be the last way to its data.
-      service.work(nowMs);
+    } else {
+      // If the node is halted, stale reads may be the last way to its data.
+      if (this.view.log !== null) service.work(nowMs);
+      // Blocking commands time out even before the node has a log.
       service.wakeWaiters();
     }
     // 5. Reply.
