@@ -101,6 +101,19 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     assert.equal(script.take(2), '+OK +OK');
   });
 
+  test("doesn't delay a write to its key while it is guessing its first password", () => {
+    const world = new GatewayWorld();
+    const steady = world.program('SET k none');
+    world.direct('ACL SETUSER ann on >secret ~* +@all');
+    steady.call('AUTH ann secret');
+    steady.call('ACL SETUSER default resetpass >other');
+    assert.match(world.program().call('AUTH ann wrong'), /^-WRONGPASS/);
+    sendAndClose(world, ['AUTH ann guess', 'SET k old']);
+    world.run(10);
+    steady.pipeline('SET k new');
+    assert.equal(steady.take(1, 20), '+OK');
+  });
+
   test('is served after one wrong password, however long that has waited', () => {
     const world = new GatewayWorld();
     const script = world.program('SET k none');

@@ -51,17 +51,17 @@ describe('node: sockets', () => {
         listening = true;
       },
     );
-    await until(() => listening);
+    await until(() => listening, 'the listener');
     const { port } = listener.address;
     const old = connect(port, '127.0.0.1').setNoDelay();
     old.write('hello');
-    await until(() => events.length === 1);
+    await until(() => events.length === 1, 'the first bytes');
     await pass(5);
     // This process accepts nothing while the script runs.
     const script = `const s = net.connect(${port}, '127.0.0.1').end('first', () => s.destroy())`;
     spawnSync(process.execPath, ['-e', script]);
     old.end('second');
-    await until(() => events.filter((event) => event === 'closed').length === 2);
+    await until(() => events.filter((event) => event === 'closed').length === 2, 'both closes');
     listener.close();
     assert.deepEqual(events.slice(0, 4), ['hello', 'first', 'end', 'second']);
   });
