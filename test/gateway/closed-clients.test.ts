@@ -96,6 +96,7 @@ for (const entrance of ENTRANCES) {
     for (const [what, before] of [
       ['alone', []],
       ['after a login', ['AUTH ann secret']],
+      ['after 20 writes', times(20, 'INCR n')],
       ['after 200 writes', times(200, 'INCR n')],
     ] as const)
       test(`a write ${what} comes before one that is sent 10 ms after its client has closed`, () => {
@@ -116,6 +117,23 @@ for (const entrance of ENTRANCES) {
       });
   });
 }
+
+test("at the gateway, scripts with the same key don't wait for each other's replies", {
+  skip: slow,
+}, () => {
+  const { connect, world } = setUp('the gateway');
+  const steady = connect('SET n 0');
+  const hosts = world.nodes.map(({ place }) => place.host);
+  world.network.shapeAll(hosts, { roundTripMs: 40, megabitsPerSecond: 1000 });
+  for (let i = 0; i < 10; i++) {
+    const script = connect();
+    script.pipeline(...times(20, 'INCR n'));
+    close(script);
+    world.run(2);
+  }
+  steady.pipeline('INCR n');
+  assert.equal(steady.take(1, 150), ':201');
+});
 
 describe('at a node', { skip: slow }, () => {
   test('the rest of a pipeline is dropped if the leader fails after the client has closed', () => {

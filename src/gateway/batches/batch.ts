@@ -1,4 +1,5 @@
 import { assert, present, unreachable } from '../../base/assert.ts';
+import { hasShortReply } from '../../protocol/commands/short-replies.ts';
 import { BLOCKED_INPUT_BYTES_MAX, clusterDown, tooMuchInput } from '../../protocol/errors.ts';
 import { type ConnectionState, RECENT } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
@@ -34,12 +35,15 @@ import { type Sender, Transmission } from './transmission.ts';
 const ANY_SESSION = encodeRequest(['GATEWAY', 'SESSION']);
 const RECENT_SESSION = encodeRequest(['GATEWAY', 'SESSION', RECENT]);
 const UNLIMITED = Number.POSITIVE_INFINITY;
-/** A node appends a transmission of up to this size before it reads the next one, even on a new link. */
+/** A node appends a transmission of up to this size before it reads the next one, even on a new link. It
+ *  takes any number of steps with short replies. */
 const SHORT_STEPS_MAX = 4;
 const SHORT_BYTES_MAX = 4096;
 
 const isPlainData = ({ before, effect }: Step): boolean =>
   before.length === 0 && effect !== 'local';
+
+const isShortWrite = ({ command }: Step): boolean => hasShortReply(command.name, command.args);
 
 export type BatchKind =
   | 'plain'
@@ -323,8 +327,9 @@ export class Batch implements Work, Sender, CurrentBatch {
   /** Whether one transmission has all steps, and the node holds none of them for an earlier one. */
   private get areStepsShort(): boolean {
     const { isDryRun, steps, window } = this;
-    if (isDryRun || steps.length > Math.min(window, SHORT_STEPS_MAX)) return false;
-    return steps.length === 1 || steps.unanswered.every(isPlainData);
+    if (isDryRun || steps.length > window) return false;
+    if (steps.length === 1) return true;
+    return steps.unanswered.every(steps.length > SHORT_STEPS_MAX ? isShortWrite : isPlainData);
   }
 
   /** If a dry run reaches the log, the node has found a leader, and has real ids now. */

@@ -1,7 +1,7 @@
-import { isWord } from '../../../kv/commands/keywords.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 
-/** The usual writes of a bulk load. Their replies contain no stored data. A write that is missing here
- *  only gets less pipelining on a new connection. */
+/** The usual writes of a bulk load. Their replies contain no stored data, so a node takes many of them
+ *  together, even from a new connection. A write that is missing here only gets less pipelining. */
 const NAMES: ReadonlySet<string> = new Set([
   ...['set', 'setex', 'psetex', 'setnx', 'mset', 'append', 'incr', 'incrby', 'decr', 'decrby'],
   ...['del', 'unlink', 'expire', 'pexpire', 'expireat', 'pexpireat', 'publish'],
