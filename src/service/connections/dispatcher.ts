@@ -5,6 +5,7 @@ import { isWord } from '../../kv/commands/keywords.ts';
 import { type CommandSpec, resolveCommand } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
+import { hasShortReply } from '../../protocol/commands/short-replies.ts';
 import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
 import type { OuterCommand, RequestEntrance } from '../caller/client.ts';
 import { catchUpWith, changesChecks, readsState } from '../caller/own-writes.ts';
@@ -344,6 +345,8 @@ export class Dispatcher implements RequestEntrance {
     request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
     this.requestsHeapBytes += request.traits.heapBytes;
     connection.requester.expect(request);
+    if (connection.requester.isFull && hasShortReply(spec.name, args))
+      connection.requester.widenByOne();
     if (addOwnReceivers(request, this.node)) {
       const patterns = this.node.subscriptions.audiences.count('pattern');
       this.node.turns.budget.spend(Math.min(patterns, SLOW_COMMAND_COST));
