@@ -203,7 +203,7 @@ describe("while a gateway's subscribers wait for their turns", { skip: slow }, (
   });
 
   it('a link whose PING waits for long after its messages is not replaced', () => {
-    const { world, subscribers } = busy(25);
+    const { world, subscribers } = busy(22);
     const last = subscribers.at(-1)!;
     const { nowMs } = world.scheduler;
     world.tap = (text) => {

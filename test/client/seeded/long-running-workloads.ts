@@ -33,13 +33,17 @@ export const locks: Workload = async (context) => {
     context.loop(1000, async () => {
       const sinceMs = context.nowMs;
       let waitedMs: number | null = null;
+      let wasLost = false;
       await ending(
         db.withLock('lock', { ttl: '1500ms', wait: '1500ms' }, async (held) => {
           waitedMs = context.nowMs - sinceMs;
           holders.begin(held);
           await context.sleep(3000);
+          wasLost = held.signal.aborted;
         }),
-      );
+      ).catch((error) => {
+        if (!wasLost || error.code !== 'LOCK_LOST') throw error;
+      });
       waitedMs ??= context.nowMs - sinceMs;
       // The commands of the last attempt may take a second each.
       context.check(waitedMs < 6000, `a wait of 1.5 s took ${waitedMs} ms`);
