@@ -281,7 +281,11 @@ function encodedAgain(frame: Frame): Uint8Array | null {
     case 'Deny':
       return encodeDeny(frame.code);
     default:
-      return new FrameEncoder().encode(frame);
+      return new FrameEncoder().encode(
+        frame,
+        undefined,
+        'report' in frame ? frame.report : undefined,
+      );
   }
 }
 

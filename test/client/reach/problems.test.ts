@@ -27,8 +27,9 @@ describe('a candidate', () => {
       [all.filter((one) => one.isLeader).length, [...problems]],
       [1, ['no database']],
     );
-    const invalid = cluster.connect().elect('chief', { ...options, ttl: -1 }, lead);
-    await assert.rejects(invalid.ended, { code: 'USAGE' });
+    assert.throws(() => cluster.connect().elect('chief', { ...options, ttl: -1 }, lead), {
+      code: 'USAGE',
+    });
   });
 
   it('without retry tells onProblem that it has left', async () => {
