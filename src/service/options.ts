@@ -61,7 +61,8 @@ export interface NodeOptions extends ReplicaOptions {
   readonly passwords: Passwords;
   /** How many sockets of clients the process may open; no limit by default. */
   readonly socketsMax?: number;
-  /** Closes an unprotected cluster (access/first-administrator.ts); null or absent: no user is created. */
+  /** Closes an unprotected cluster (access/first-administrator.ts); null or absent: no user is
+   *  created. */
   readonly adminPassword?: Uint8Array | null;
   /** The name of the administrator, as a byte string. Default: admin. */
   readonly adminUser?: string;

@@ -17,7 +17,8 @@ test('a gateway counts the replies that a paused link holds', { skip: slow }, ()
     const unsentBytes = streams.reduce((sum, stream) => sum + stream.bufferedBytes, 0);
     return bufferedBytes - unsentBytes;
   };
-  // The link holds a whole reply only if the packets fall that way. An incomplete one is shorter than this.
+  // The link holds a whole reply only if the packets fall that way. An incomplete one is shorter
+  // than this.
   assert.ok(Array.from({ length: 16 }, (_, i) => i + 1).some((seed) => heldBytes(seed) > 17_000));
 });
 

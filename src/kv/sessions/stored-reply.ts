@@ -3,8 +3,8 @@ import { ReplyCursor, readReply, unpack, writeReply } from '../../base/replies/p
 import type { Reply } from '../../base/replies/reply.ts';
 import { roughReplyBytes } from '../commands/reply-size.ts';
 
-/** A reply as a session keeps it. A list is packed in a byte string, because as objects the replies of all
- *  sessions could fill the heap. A reply of megabytes is packed in bytes, which are outside the heap. */
+/** A reply as a session keeps it. A list is packed in a byte string, because as objects the replies of
+ *  all sessions could fill the heap. A reply of megabytes is packed in bytes, outside the heap. */
 export type KeptReply = Reply | string | Uint8Array;
 
 /** A list with more items stays packed when it is repeated. No transaction has more commands. */

@@ -54,7 +54,8 @@ export function readInto(socket: Socket, buffer: Uint8Array, receive: Receiver):
 
 /**
  * Reads what the kernel has for a socket that Node hasn't read from yet. It never blocks.
- * @returns bytes that the next read will overwrite; none at the end of the input; null if nothing is there
+ * @returns bytes that the next read will overwrite; none at the end of the input; null if nothing
+ * is there
  */
 export function readArrived(socket: Socket): Uint8Array | null {
   const { fd = -1 } = (socket as { _handle?: { fd?: number } | null })._handle ?? {};

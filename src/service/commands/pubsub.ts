@@ -28,8 +28,8 @@ function countOf({ subscribed }: ConnectedClient, kind: SubscriptionKind): Reply
  * other commands do. After that it accepts the subscription, as Redis does without a master, and
  * disconnects the client once there is a leader, because messages may have been missed.
  *
- * A node that is cut off may disconnect its subscribers (connections/places/dismissal.ts). New ones wait too, or
- * they would reconnect in a tight loop.
+ * A node that is cut off may disconnect its subscribers (connections/places/dismissal.ts). New
+ * ones wait too, or they would reconnect in a tight loop.
  */
 const subscribing =
   (

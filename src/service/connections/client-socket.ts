@@ -426,8 +426,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return this.node.clients.readAhead.reserve(connection, input.backlogBytes);
   }
 
-  /** Whether the client may have sent all its commands and closed. A reply would then reset the connection,
-   *  and the input that the node hasn't read would be lost. */
+  /** Whether the client may have sent all its commands and closed. A reply would then reset the
+   *  connection, and the input that the node hasn't read would be lost. */
   private get mayBeScript(): boolean {
     const { connection, node } = this;
     const hasRoom = connection.activity.inputBytes < node.limits.clientPipelineBytesMax;

@@ -50,7 +50,8 @@ export class CountEntries {
     this.term = TERM_ZERO;
   }
 
-  /** Appends the entries that must precede this record. @returns false if the log has no space for them */
+  /** Appends the entries that must precede this record.
+   *  @returns false if the log has no space for them */
   appendBefore(record: Uint8Array, nowMs: number): boolean {
     const { view } = this.context;
     if (this.term === view.term && !this.hasChanges) return true;
