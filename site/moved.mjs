@@ -6,6 +6,7 @@
 /** By the old place, as a page below docs/ with an optional anchor: the new place. */
 export const MOVED = {
   'operating/older-versions': 'operating/versions#upgrade-from-before-016',
+  'operating/security#new-clusters': 'operating/security#closed-clusters',
   'operating/versions#upgrade-from-010-or-earlier': 'operating/versions#upgrade-from-before-016',
   'operating/versions#upgrade-to-012': 'operating/versions#upgrade-from-before-016',
   'operating/versions#upgrade-to-013': 'operating/versions#upgrade-from-before-016',

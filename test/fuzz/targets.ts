@@ -281,13 +281,14 @@ function encodedAgain(frame: Frame): Uint8Array | null {
     case 'Deny':
       return encodeDeny(frame.code);
     default:
-      return new FrameEncoder().encode(
-        frame,
-        undefined,
-        'report' in frame ? frame.report : undefined,
-      );
+      return new FrameEncoder().encode(frame);
   }
 }
+
+/** A frame without the fields that later builds have added, which read as absent if they are invalid.
+ *  They also change its checksum and its lengths. */
+const withoutAdded = (frame: Uint8Array): string =>
+  text(frame.subarray(8, 10)) + text(frame.subarray(11, frame.length - frame[10]!));
 
 /** Corrects the checksums of frames, as far as their lengths allow. */
 function resealFrames(bytes: Uint8Array): void {
@@ -330,8 +331,9 @@ const frames: Target = {
     for (const frame of whole.frames) {
       const again = encodedAgain(frame);
       if (again === null) return;
-      assert.equal(text(again), text(bytes.subarray(at, at + again.length)), 'encoded again');
-      at += again.length;
+      const given = bytes.subarray(at, at + readU32(bytes, at + 4));
+      assert.equal(withoutAdded(again), withoutAdded(given), 'encoded again');
+      at += given.length;
     }
   },
 };

@@ -110,7 +110,9 @@ describe('L18: a leader whose links are too slow yields', () => {
         world.network.shape(good.member.host, [member.host], FAST);
       pool(world, old, 8, 200_000);
       world.until(isReplaced(world, old), 15_000);
-      assert.ok(world.leader === good);
+      // The nominee can still lose its election, if the other follower has a longer log.
+      const nominated = world.roleChanges.filter((one) => one.endsWith('leadership transfer'));
+      assert.deepEqual(nominated, [`${good.member.name}: leadership transfer`]);
     }
   });
 

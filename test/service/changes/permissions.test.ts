@@ -39,12 +39,7 @@ describe('CHANGES from before the user could read the feed', () => {
     'a new user': ['+get', 'DELUSER eve', 'SETUSER eve on nopass allkeys +@all', [0, 1]],
     'a user that gains the command': ['+@connection', 'USERS', 'SETUSER eve +@read', [0, 1]],
     'a user that is turned on': ['+@all', 'SETUSER eve off', 'SETUSER eve on', [0, 1]],
-    'a user that gets a password': [
-      '+@read',
-      'SETUSER eve resetpass',
-      'SETUSER eve nopass',
-      [0, 1],
-    ],
+    'a user that gets a password': ['+@all', 'SETUSER eve resetpass', 'SETUSER eve nopass', [0, 1]],
     'a user that gains a database': ['+@read', 'USERS', 'SETUSER eve +select|1', [1]],
   } as const;
   for (const [who, [rules, before, grant, databases]] of Object.entries(cases)) {

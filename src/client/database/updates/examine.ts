@@ -202,7 +202,7 @@ function mayBeLossy({ keeps, output, stored }: Origin): boolean {
   return keeps === null && areLeaves && !isVersion && bareText(stored) !== bareText(output);
 }
 
-/** A migration replaces the values that it knows. Rounding, masking or a limit changes similar ones too. */
+/** A migration replaces the values that it knows. Rounding or masking changes similar ones too. */
 async function findLossy(old: OldValue, fields: readonly Origin[], probe: Probe): Promise<void> {
   for (const group of byField(fields.filter(mayBeLossy))) {
     const field = group[0]!;
