@@ -113,7 +113,7 @@ describe('a lock', () => {
       const killed = await nextHolder(1);
       process.kill(killed[0], 'SIGKILL');
       const frozen = await nextHolder(2);
-      process.kill(killed[1], 'SIGKILL');
+      assert.throws(() => process.kill(killed[1], 0), 'its command has ended with it');
       process.kill(frozen[0], 'SIGSTOP');
       const stopped = await nextHolder(3);
       process.kill(frozen[0], 'SIGCONT');
