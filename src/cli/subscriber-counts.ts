@@ -80,7 +80,7 @@ export class SubscriberCounts {
 
   /**
    * Asks each member that is up. The subscribers of the others get no messages.
-   * @returns the items of each reply; none if the server names no members of a DKVS cluster
+   * @returns the items of each reply; none if the server names no members of a DKVS cluster to this user
    */
   private async askMembers(
     request: readonly Argument[],
@@ -90,7 +90,7 @@ export class SubscriberCounts {
     const listed = await this.client
       .command(['CLUSTER', 'NODES'], { deadlineMs: waitMs })
       .catch((error) => {
-        if (error instanceof ReplyError && error.replyCode === 'ERR') return null;
+        if (error instanceof ReplyError && ['ERR', 'NOPERM'].includes(error.replyCode)) return null;
         throw error;
       });
     const members = listedMembers(listed).filter(

@@ -32,6 +32,8 @@ export const USUAL_WAIT_MAX_MS = 200;
 /** A client that sends and closes is normally done within this time. All writes that arrive after this
  *  time wait for it. */
 export const SCRIPT_MS = 500;
+/** Other writers wait at most this long for a client that has sent and closed, and was reset. */
+export const RESET_SCRIPT_MS = 2000;
 /** For this time after a wrong password, no write waits for a client that has left before its login. */
 export const SLOW_LOGINS_MS = 5000;
 /** A transaction that stays open longer may have been forgotten by its client. A stop must not make new

@@ -130,7 +130,7 @@ export abstract class StateView {
     const { dataBytes, storedSize } = this.state.databases;
     const { history, scripts, sessions } = this.state.parts;
     const items = dataBytes - storedSize * (KEY_OVERHEAD_BYTES - ITEM_HEAD_BYTES);
-    return items + history.bytes + scripts.bytes + sessions.bytes;
+    return items + history.bytes + scripts.bytes + sessions.bytes + sessions.longBytes;
   }
 
   /** The replies that the sessions of gateways store. */

@@ -135,7 +135,65 @@ test("at the gateway, scripts with the same key don't wait for each other's repl
   assert.equal(steady.take(1, 150), ':201');
 });
 
+for (const [what, lines] of [
+  ['a long value', [`RPUSH log ${'x'.repeat(5000)}`]],
+  ['a read', [...times(4, 'RPUSH log x'), 'LLEN log']],
+] as const)
+  test(`at the gateway, scripts with ${what} don't run one at a time`, { skip: slow }, () => {
+    const { connect, world } = setUp('the gateway');
+    const scripts = Array.from({ length: 20 }, () => connect('SET warm 1'));
+    const hosts = world.nodes.map(({ place }) => place.host);
+    world.network.shapeAll(hosts, { roundTripMs: 40, megabitsPerSecond: 1000 });
+    for (const script of scripts) {
+      script.pipeline(...lines);
+      script.end();
+      world.run(2);
+    }
+    world.run(350);
+    assert.ok(scripts.every(({ closed }) => closed));
+  });
+
+test("at the gateway, a dead client's long pipeline holds up other writers only briefly", {
+  skip: slow,
+}, () => {
+  const { connect, world } = setUp('the gateway');
+  const [dead, steady] = [connect('SET n 0'), connect('SET other 1')];
+  const hosts = world.nodes.map(({ place }) => place.host);
+  world.network.shapeAll(hosts, { roundTripMs: 16, megabitsPerSecond: 1000 });
+  dead.pipeline(...times(1000, 'WATCH k', 'MULTI', 'INCR n', 'EXEC'));
+  world.run(300);
+  dead.abandon();
+  world.run(50);
+  steady.pipeline('SET other 2');
+  assert.equal(steady.take(1, 1000), '+OK');
+});
+
 describe('at a node', { skip: slow }, () => {
+  for (const entrance of ['the leader', 'a follower'] as const)
+    for (const afterMs of [2, 100])
+      test(`at ${entrance}, a pipeline doesn't undo a write from ${afterMs} ms after its close`, () => {
+        const { connect, world } = setUp(entrance);
+        const [script, steady] = [connect('SET n 0'), connect('SET k none')];
+        const hosts = world.nodes.map(({ place }) => place.host);
+        world.network.shapeAll(hosts, { roundTripMs: 16, megabitsPerSecond: 1000 });
+        script.pipeline(...times(10, 'WATCH n', 'MULTI', 'INCR n', 'EXEC'), 'SET k old');
+        close(script);
+        world.run(afterMs);
+        assert.equal(steady.call('SET k new'), '+OK');
+        world.run(2000);
+        assert.equal(steady.call('GET k'), '$new');
+      });
+
+  test('a pipeline runs to its end beside writes to other keys', () => {
+    const { connect, world } = setUp('the leader');
+    const [script, steady] = [connect('SET n 0'), connect()];
+    script.pipeline(...times(100, 'GET n', 'INCR n'));
+    close(script);
+    for (let i = 0; i < 20; i++) assert.equal(steady.call('SET other 1'), '+OK');
+    world.run(500);
+    assert.equal(steady.call('GET n'), '$100');
+  });
+
   test('the rest of a pipeline is dropped if the leader fails after the client has closed', () => {
     const { connect, world } = setUp('a follower');
     const script = connect('SET n 0');

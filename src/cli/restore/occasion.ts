@@ -16,6 +16,8 @@ const ABOVE_MAX = 10 ** 15 - 1;
 const TOKEN_AGE_MAX_MS = 12 * 3_600_000;
 /** A later token would put this restore above the next one. */
 const TOKEN_AHEAD_MAX_MS = 60_000;
+/** What `date +%s` prints. */
+const SECONDS = /^\d{10}$/;
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z$/;
 
 /**
@@ -30,8 +32,10 @@ export function occasionOf(
   nowMs = Date.now(),
 ): Pick<RestoreChoices, 'token' | 'above' | 'timeMs'> {
   const token = settings.has('token') ? settings.text('token') : '';
-  const above = settings.has('above') ? settings.count('above', 0, ABOVE_MAX) : null;
-  const tokenMs = (TIME.test(token) && Date.parse(token)) || null;
+  const above = settings.has('above') ? settings.count('above', 0, ABOVE_MAX) : 0;
+  const tokenMs = SECONDS.test(token)
+    ? Number(token) * 1000
+    : (TIME.test(token) && Date.parse(token)) || null;
   const timeMs = tokenMs ?? (hasOtherHosts ? null : nowMs);
   const remedy = `pass --token ${new Date(nowMs).toISOString().replace(/\.\d+/, '')} on every host`;
   if (hasOtherHosts && token === '') {
@@ -46,8 +50,8 @@ export function occasionOf(
       remedy,
     );
   }
-  // With --above, the operator vouches for the revisions, and the token may be any text.
-  if (above === null) {
+  // With a revision in --above, the operator vouches for the revisions, and the token may be any text.
+  if (above === 0) {
     if (nowMs < SCALE_BEGINS_MS) {
       throw usageError(
         "this machine's clock is years behind, so fencing tokens could go back",
@@ -61,5 +65,5 @@ export function occasionOf(
       );
     }
   }
-  return { token: token || randomBytes(16).toString('hex'), above: above ?? 0, timeMs };
+  return { token: token || randomBytes(16).toString('hex'), above, timeMs };
 }

@@ -307,6 +307,7 @@ export class Batch implements Work, Sender, CurrentBatch {
     connection.acknowledge();
     const bytes = sent.encode(session);
     link.ask(bytes, sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
+    connection.hasBegun ||= needSession;
     if (bytes.length <= SHORT_BYTES_MAX && this.areStepsShort) this.shortLink = link;
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
       connection.heldReplyBytes = sent.heldBytes;

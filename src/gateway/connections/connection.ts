@@ -1,5 +1,10 @@
 import { assert } from '../../base/assert.ts';
 import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
+import {
+  EXAMINED_BYTES_MAX,
+  type Keys,
+  keysWrittenBy,
+} from '../../protocol/commands/written-keys.ts';
 import type { Session } from '../batches/sessions.ts';
 import type { Link, LinkedNode, LinkOwner } from '../cluster/link.ts';
 import type { Command } from '../commands/command.ts';
@@ -14,7 +19,6 @@ import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
 import { Output } from './output.ts';
 import { Setup } from './setup.ts';
 import type { Subscriptions } from './subscriptions.ts';
-import { EXAMINED_BYTES_MAX, type Keys, keysWrittenBy } from './written-keys.ts';
 
 /** What a connection's task is doing. */
 export type Activity = 'idle' | 'reading' | 'writing' | 'blocked' | 'relayed';
@@ -60,6 +64,8 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   wrongPasswords = 0;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
+  /** Whether a write was sent since the client's last bytes arrived. */
+  hasBegun = false;
   /** Null between batches. */
   batch: CurrentBatch | null = null;
   /** When a command was last held up by a failure. */
@@ -298,6 +304,14 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
 
   // What `Departures` asks of a writer.
 
+  get isHalfClosed(): boolean {
+    return this.state === 'halfClosed';
+  }
+
+  get isReset(): boolean {
+    return this.output.isDiscarded && traitsOf[this.state].unsent === 'run';
+  }
+
   get hasSentAll(): boolean {
     return this.batch?.isOnItsWay === true && !this.input.mayWrite;
   }
@@ -488,6 +502,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     const { clock, departures } = this.context;
     this.trafficBytes += chunk.length;
     this.lastArrival = { count: departures.count, atMs: clock.now() };
+    this.hasBegun = false;
     this.input.push(chunk);
     this.wake();
   }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
-import { SCRIPT_MS, SLOW_LOGINS_MS } from '../constants.ts';
+import { type Keys, overlap } from '../../protocol/commands/written-keys.ts';
+import { RESET_SCRIPT_MS, SCRIPT_MS, SLOW_LOGINS_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
-import { type Keys, overlap } from './written-keys.ts';
 
 /*
  * The commands of a client that has left run in their order of arrival. So a write waits for the clients
@@ -15,13 +15,21 @@ import { type Keys, overlap } from './written-keys.ts';
  *                 all, from `SCRIPT_MS` after it left  applied or cancelled
  *     stranger    those that share a key with it       as above, or until a password is refused
  *
- * No write waits for a client that is guessing passwords: that client is abandoned instead.
+ * Two exceptions keep one client from holding up all others:
+ *
+ * - A half-closed writer passes one whose writes have begun. Scripts would otherwise run one at a time.
+ * - A client in the way is abandoned if it is guessing passwords, or if its connection broke long ago.
  */
 
 export type Departure = 'givenUp' | 'halfClosed' | 'stranger';
 
 export interface Writer extends Waiter {
   readonly isGuessing: boolean;
+  readonly isHalfClosed: boolean;
+  /** Whether its connection has broken. */
+  readonly isReset: boolean;
+  /** Whether it has sent a write to a node. */
+  readonly hasBegun: boolean;
   /** Whether all its remaining writes are on their way to a node, which will append them in one turn. */
   readonly hasSentAll: boolean;
   /** The node of its link. */
@@ -44,6 +52,7 @@ interface Departed extends Moment {
   readonly client: Writer;
   readonly keys: Keys;
   departure: Departure;
+  hasBegun: boolean;
   /** The writers to wake when this client may no longer be in their way. */
   readonly waiters: Set<Writer>;
 }
@@ -72,10 +81,20 @@ export class Departures {
     if (known === undefined) {
       if (departure === null) return;
       const [count, atMs, keys] = [this.count++, this.clock.now(), client.writtenKeys()];
-      this.unsettled.set(client, { count, atMs, client, keys, departure, waiters: new Set() });
+      this.unsettled.set(client, {
+        count,
+        atMs,
+        client,
+        keys,
+        departure,
+        hasBegun: client.hasBegun,
+        waiters: new Set(),
+      });
       return;
     }
-    if (departure !== known.departure || client.hasSentAll || client.isGuessing) wakeWaiters(known);
+    const hasChanged = departure !== known.departure || client.hasBegun !== known.hasBegun;
+    if (hasChanged || client.hasSentAll || client.isGuessing) wakeWaiters(known);
+    known.hasBegun = client.hasBegun;
     if (departure === null) this.unsettled.delete(client);
     else known.departure = departure;
   }
@@ -90,7 +109,8 @@ export class Departures {
   allows(writer: Writer, arrival: Moment): boolean {
     if (this.unsettled.size === 0) return true;
     const keys = writer.writtenKeys();
-    const areLoginsSlow = this.clock.now() < this.slowLoginsUntilMs;
+    const nowMs = this.clock.now();
+    const areLoginsSlow = nowMs < this.slowLoginsUntilMs;
     const ahead: Writer[] = [];
     let awaited: Departed | null = null;
     for (const one of this.unsettled.values()) {
@@ -100,9 +120,11 @@ export class Departures {
       const isOverdue = departure === 'halfClosed' && arrival.atMs - atMs > SCRIPT_MS;
       const mustSettle = departure === 'givenUp' || isOverdue;
       if (!mustSettle && !overlap(one.keys, keys)) continue;
-      if (!mustSettle && client.hasSentAll && client.node === writer.node) ahead.push(client);
+      const isAhead = client.hasSentAll || (writer.isHalfClosed && client.hasBegun);
+      if (!mustSettle && isAhead && client.node === writer.node) ahead.push(client);
       else awaited = one;
-      if (client.isGuessing) client.abandon();
+      const patienceMs = departure === 'givenUp' ? SCRIPT_MS : RESET_SCRIPT_MS;
+      if (client.isGuessing || (client.isReset && nowMs - atMs > patienceMs)) client.abandon();
     }
     if (awaited !== null) awaited.waiters.add(writer);
     else for (const client of ahead) client.noteFollower();

@@ -53,6 +53,12 @@ export class ClientInput {
     return this.parser.unread + this.backlogBytes;
   }
 
+  /** The unparsed bytes; null if they don't begin with a request. */
+  peek(): Uint8Array[] | null {
+    const { rest } = this.parser;
+    return rest && [rest, ...(this.backlog?.peek() ?? [])];
+  }
+
   /** See `RespParser.expectedBytes`. */
   get expectedBytes(): number {
     return this.parser.expectedBytes;

@@ -14,6 +14,7 @@ import type { RequestTiming } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
 import { Outages } from '../unserved/outages.ts';
+import { ClosedClients } from './closed-clients.ts';
 import { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
 import { redirectError } from './redirects.ts';
@@ -46,6 +47,7 @@ export class Router {
   readonly reads: LocalReads;
   readonly forwarder: Forwarder;
   readonly outages: Outages;
+  readonly closedClients: ClosedClients = new ClosedClients();
   /** The requests that wait for a leader or for space in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
@@ -90,6 +92,7 @@ export class Router {
       request.answer(this.stopping ?? tryAgain('too many requests are pending on this node'));
       return;
     }
+    this.closedClients.started(request.connection, spec, args);
     const { counts } = request.connection;
     if (request.level === 'log' && counts.reads > 0) {
       request.connection.violated(

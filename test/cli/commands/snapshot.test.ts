@@ -136,7 +136,7 @@ describe('dkvs snapshot', () => {
 
 describe('dkvs restore', () => {
   /** A token that isn't a time, so that the revisions only depend on the backup. */
-  const TOKEN = ['--token=t', '--above=0'];
+  const TOKEN = ['--token=t', '--above=1'];
   const member = (name: string, directory: string, ...more: string[]) =>
     runDkvs([
       'restore',

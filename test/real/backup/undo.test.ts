@@ -139,7 +139,7 @@ test('the steps bring back 50 jobs after FLUSHDB, and keep a new one, with or wi
   const [, index] = /^(\d+) .*FLUSH/m.exec(await run(findFlush!))!;
   assert.match(await run(leaveOut!.replace('5012', index!)), /left out entry/);
   await node.end('SIGTERM');
-  await run(`dkvs restore rescued.backup ${member} --data new --token new --above 0`);
+  await run(`dkvs restore rescued.backup ${member} --data new --token ${new Date().toISOString()}`);
   await operator.serve(`dkvs serve ${member} --data new`);
   assert.equal((await queues[0]!.counts()).waiting, 51);
   assert.ok((await queues[1]!.counts()).running > 0, 'the replay has given old jobs to the worker');

@@ -31,6 +31,14 @@ export class InputBacklog {
     this.bytes += chunk.length;
   }
 
+  /** All bytes, without removing them. */
+  peek(): Uint8Array[] {
+    const { blocks, bytes } = this;
+    return Array.from({ length: blocks.length }, (_, i) =>
+      blocks.at(i).subarray(0, bytes - i * BLOCK_BYTES),
+    );
+  }
+
   /** Removes the oldest block. */
   shift(): Uint8Array {
     const block = (this.blocks.shift() ?? EMPTY_BYTES).subarray(0, this.bytes);

@@ -35,7 +35,8 @@ export class NextCommand {
   state: 'none' | 'held' | 'delayed' = 'none';
   /** The length of its arguments. */
   bytes = 0;
-  private args: Args = [];
+  /** Only this class changes it. */
+  args: Args = [];
   private readonly client: WaitingClient;
   private readonly node: WaitingNode;
 

@@ -1,9 +1,7 @@
-import { byteString, concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { byteString, concatBytes } from '../../base/bytes/bytes.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
-import { resolveCommand } from '../../protocol/commands/command-table.ts';
-import { type RequestLimits, RespParser } from '../../protocol/resp/request-parser.ts';
-import { NEVER_WRITING } from '../commands/classes.ts';
-import { commandOf } from '../commands/command.ts';
+import { type RequestLimits, RespParser } from '../resp/request-parser.ts';
+import { type CommandSpec, resolveCommand } from './command-table.ts';
 
 /** The keys that some writes use, in any database; 'all' if they may use any key. */
 export type Keys = ReadonlySet<string> | 'all';
@@ -12,6 +10,17 @@ export type Keys = ReadonlySet<string> | 'all';
 export const EXAMINED_BYTES_MAX: number = 64 * 1024;
 /** The most keys that are kept for one client. */
 const KEYS_MAX = 64;
+/** The commands of a connection that run other commands. */
+const WRAPPERS: ReadonlySet<string> = new Set(['as', 'exec', 'explain', 'indb', 'once']);
+
+export function keysWrittenWith(spec: CommandSpec, args: readonly Uint8Array[]): Keys {
+  if (spec.where === 'connection') return WRAPPERS.has(spec.name) ? 'all' : new Set();
+  if (spec.isRead) return new Set();
+  // A script can use keys that it hasn't declared.
+  const places = spec.name.startsWith('eval') ? [] : keyPlaces(spec.keys, args);
+  if (places.length === 0 || places.length > KEYS_MAX) return 'all';
+  return new Set(places.flatMap((at) => (at < args.length ? byteString(args[at]!) : [])));
+}
 
 /** @param input requests as a client has sent them */
 export function keysWrittenBy(input: readonly Uint8Array[], limits: RequestLimits): Keys {
@@ -23,15 +32,13 @@ export function keysWrittenBy(input: readonly Uint8Array[], limits: RequestLimit
   for (let request = parser.next(); request !== 'more'; request = parser.next()) {
     if (request === 'again') continue;
     if (!('args' in request)) return 'all';
-    const { args } = request;
-    const { kind, name } = commandOf(args, EMPTY_BYTES);
-    hasMulti ||= kind === 'multi';
-    if (NEVER_WRITING.has(kind) || kind === 'multi' || (kind === 'exec' && hasMulti)) continue;
-    const spec = resolveCommand(args);
-    // A script can use keys that it hasn't declared.
-    const places = 'kind' in spec || name.startsWith('eval') ? [] : keyPlaces(spec.keys, args);
-    if (places.length === 0) return 'all';
-    for (const at of places) keys.add(byteString(args[at] ?? EMPTY_BYTES));
+    const spec = resolveCommand(request.args);
+    if ('kind' in spec) return 'all';
+    hasMulti ||= spec.name === 'multi';
+    if (spec.name === 'exec' && hasMulti) continue;
+    const written = keysWrittenWith(spec, request.args);
+    if (written === 'all') return 'all';
+    for (const key of written) keys.add(key);
     if (keys.size > KEYS_MAX) return 'all';
   }
   return keys;
