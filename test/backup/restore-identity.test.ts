@@ -59,7 +59,7 @@ describe('a restored cluster', { skip: slow }, () => {
     const archive = new ArchivedLog('SET a 1', 'GET a', 'GET a', 'SET b 2').archive();
     const password = (text: string) => `--admin-password-file=${fileOf(text)}`;
     const groups = [
-      [[], ['--above=0', '--admin-password-file=']],
+      [[], ['--above=1', '--admin-password-file=']],
       [['--skip=4'], ['--skip=4', '--skip=4']],
       [
         ['--skip=4', '--skip=5'],

@@ -174,6 +174,9 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     const abandoned: string[] = [];
     const client = (name: string, isGuessing = false): Writer => ({
       isGuessing,
+      isHalfClosed: false,
+      isReset: false,
+      hasBegun: false,
       hasSentAll: false,
       node: null,
       writtenKeys: () => new Set([name]),
