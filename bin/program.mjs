@@ -106,7 +106,7 @@ function save(script, file, owner) {
     const descriptor = openSync(unfinished, 'wx', 0o644);
     try {
       const code = script.createCachedData();
-      for (let at = 0; at < code.length; ) at += writeSync(descriptor, code, at);
+      for (let at = 0; at < code.length;) at += writeSync(descriptor, code, at);
       // V8 doesn't notice if a power cut leaves only a part.
       fsyncSync(descriptor);
     } finally {

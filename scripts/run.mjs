@@ -287,9 +287,8 @@ function fail(code, lines) {
   process.exit(code);
 }
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-if (!(major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 19))) {
-  fail(1, [`Node ${process.versions.node} is too old: DKVS needs 20.19, or 22.3 or newer`]);
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  fail(1, [`Node ${process.versions.node} is too old: DKVS needs 26 or newer`]);
 }
 if (task === 'prepare') {
   await prepare();

@@ -86,7 +86,7 @@ async function readDeclarations(scratch) {
   const compilerOptions = {
     module: 'nodenext',
     strict: true,
-    lib: ['es2023', 'esnext.disposable'],
+    lib: ['es2025', 'esnext.disposable'],
     types: ['node'],
     typeRoots: [join(checkout, 'node_modules', '@types')],
   };

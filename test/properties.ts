@@ -1,7 +1,7 @@
 // fast-check, with the same cases in each run, so that a test fails because of a change.
 // `--seed` tries others.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstSeed, seeds } from './seeds.ts';
 
 fc.configureGlobal({ seed: firstSeed });

@@ -31,7 +31,7 @@ jobs:
       matrix:
         stage: ${{ fromJSON(needs.stages.outputs.names) }}
         # The oldest version in "engines" of package.json, and the newest release.
-        node: ["20.19.0", current]
+        node: ["26.0.0", current]
     runs-on: ubuntu-latest
     # .ci/run installs its tools from Debian, as root.
     container:
@@ -60,7 +60,7 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 340
     steps:
@@ -87,5 +87,5 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 22
+          node-version: 26
       - run: npm test

@@ -27,7 +27,7 @@ export async function bundleProgram(directory: string, commit: string | null): P
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     format: 'cjs',
     // Both trees are compiled alike, although only one has the configuration beside it.
     tsconfig: join(ROOT, 'tsconfig.base.json'),

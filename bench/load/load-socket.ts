@@ -36,7 +36,7 @@ export class LoadSocket {
       order.protocol === 'resp'
         ? new RespCounter(onReply)
         : new CallCounter(onReply, (bytes) => socket.write(bytes));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const hasWaited = this.due.length > 0;
       this.replies.feed(chunk);
       // HTTP/2 also has frames that answer nothing.

@@ -29,7 +29,7 @@ export class RespCounter {
 
   /** @throws if the bytes aren't RESP. */
   feed(chunk: Uint8Array): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.state === 'body') at = this.skipBody(chunk, at);
       else this.take(chunk[at++]!);
     }

@@ -22,7 +22,7 @@ export async function sendAll(
   count: number,
   line: (i: number) => string | null,
 ): Promise<void> {
-  for (let i = 0; i < count; ) {
+  for (let i = 0; i < count;) {
     const lines: string[] = [];
     for (let bytes = 0; i < count && bytes < BATCH_BYTES && lines.length < 10_000; i++) {
       const next = line(i);

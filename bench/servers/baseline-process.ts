@@ -109,7 +109,7 @@ function commandCounter(): (chunk: Uint8Array) => number {
 function serveNet(port: number): void {
   const server = createServer({ noDelay: true }, (socket) => {
     const countOf = commandCounter();
-    socket.on('data', (chunk) => socket.write(answers(countOf(chunk))));
+    socket.on('data', (chunk: Buffer) => socket.write(answers(countOf(chunk))));
     socket.on('error', () => socket.destroy());
   });
   server.listen(port, '127.0.0.1', ready);
@@ -118,7 +118,7 @@ function serveNet(port: number): void {
 function serveEtcd(port: number): void {
   const server = createServer({ noDelay: true }, (socket) => {
     const answerer = new CallAnswerer((bytes) => socket.write(bytes));
-    socket.on('data', (chunk) => answerer.feed(chunk));
+    socket.on('data', (chunk: Buffer) => answerer.feed(chunk));
     socket.on('error', () => socket.destroy());
   });
   server.listen(port, '127.0.0.1', ready);

@@ -110,7 +110,7 @@ async function bundle(root, options) {
     outdir: join(root, 'build', 'bundles'),
     bundle: true,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     // Names stay, for stack traces. Lines are short, because Node.js prints the one that has thrown.
     minifyWhitespace: true,
     minifySyntax: true,

@@ -21,7 +21,7 @@ async function compile(root, files, options) {
     absWorkingDir: root,
     entryPoints: files.map((file) => ({ in: file, out: stemOf(file) })),
     outdir: join(root, 'build'),
-    target: 'es2023',
+    target: 'es2025',
     charset: 'utf8',
     write: false,
     logLevel: 'silent',

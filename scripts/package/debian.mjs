@@ -121,15 +121,14 @@ function controlFile(version, engines, installed) {
 }
 
 /**
- * Translates a range such as `^20.19.0 || >=22.3.0`.
+ * Translates a range such as `>=26.0.0`.
  * @param {string} engines
  * @returns {string}
  */
 function nodeDependency(engines) {
-  const match = engines.match(/^\^((\d+)[\d.]+) \|\| >=([\d.]+)$/);
+  const match = engines.match(/^>=([\d.]+)$/);
   if (match === null) throw new Error(`can't translate "${engines}" of package.json for Debian`);
-  const [, oldest, major, newer] = match;
-  return `nodejs (>= ${oldest}), nodejs (<< ${Number(major) + 1}) | nodejs (>= ${newer})`;
+  return `nodejs (>= ${match[1]})`;
 }
 
 /**

@@ -108,7 +108,7 @@ export async function bundleClusters(root, entry, { entryPoints, ...options }) {
     splitting: true,
     format: 'esm',
     platform: 'browser',
-    target: 'es2023',
+    target: 'es2025',
     chunkNames: 'shared-[hash]',
     write: false,
     logLevel: 'silent',

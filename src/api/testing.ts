@@ -83,7 +83,7 @@ export class TestCluster extends SimulatedCluster {
       socket.destroy();
       return;
     }
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       stream.write(new Uint8Array(chunk));
       this.stir();
     });

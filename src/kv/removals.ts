@@ -102,7 +102,7 @@ export class Removals {
 
   /** Reads slots in [from, to) with their revisions. @returns false if they are malformed */
   private read(reader: ByteReader, width: 'u16' | 'u32', from: number, to: number): boolean {
-    for (let last = from - 1; reader.ok && reader.remaining > 0; ) {
+    for (let last = from - 1; reader.ok && reader.remaining > 0;) {
       const slot = reader[width]();
       if (slot <= last || slot >= to) return false;
       this.slots.set(slot, revision(reader.u64()));

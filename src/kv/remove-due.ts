@@ -40,7 +40,7 @@ export function removeDue(
   writer: KeyWriter,
   keysMax: number,
 ): void {
-  for (let left = keysMax; left > 0 && state.earliestExpiryMs <= state.clockMs; ) {
+  for (let left = keysMax; left > 0 && state.earliestExpiryMs <= state.clockMs;) {
     const keyspace = state.databases.nextToExpire;
     context.entry.select(keyspace.database);
     if (keyspace.hasDue) {

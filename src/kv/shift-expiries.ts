@@ -66,7 +66,7 @@ function* selectedKeysWhere(
   state: CommandContext,
   isWanted: (item: Item) => boolean,
 ): Generator<Uint8Array, void> {
-  for (let below = state.keyspace.keysCreated + 1; ; ) {
+  for (let below = state.keyspace.keysCreated + 1; ;) {
     const keys: Uint8Array[] = [];
     for (const item of state.keyspace.createdBefore(below)) {
       state.work.measure(VISIT_UNITS);

@@ -12,8 +12,7 @@ export const INLINING_FLAGS: readonly string[] = [
   '--max-inlined-bytecode-size-cumulative=2500',
 ];
 
-/** With these flags, a busy node keeps about 10 MiB more on Node.js 20, and up to 25 MiB on Node.js 22. A
- *  smaller node needs that for data. */
+/** With these flags, a busy node keeps more memory. A smaller node needs that for data. */
 const MEMORY_BYTES_MIN = 512 * 2 ** 20;
 
 /**

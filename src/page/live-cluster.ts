@@ -92,13 +92,7 @@ export type SubscriberEvent = { readonly reply: TrafficReply } | { readonly mess
 
 /** What the page can do to a node: `POST /nodes/NAME/ACTION`. An error is answered as plain text. */
 export type NodeAction =
-  | 'kill'
-  | 'start'
-  | 'freeze'
-  | 'continue'
-  | 'cut-off'
-  | 'connect'
-  | 'replace';
+  'kill' | 'start' | 'freeze' | 'continue' | 'cut-off' | 'connect' | 'replace';
 
 /** The progress of a node, as indexes of log entries. */
 export interface LiveLog {

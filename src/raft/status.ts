@@ -27,12 +27,7 @@ type Readable =
   | 'votedFor';
 
 type ReadableInLog =
-  | 'base'
-  | 'clusterLevel'
-  | 'entriesInMemory'
-  | 'firstIndexInMemory'
-  | 'lastIndex'
-  | 'termAt';
+  'base' | 'clusterLevel' | 'entriesInMemory' | 'firstIndexInMemory' | 'lastIndex' | 'termAt';
 
 /** What a leader knows about a follower, for status commands. The values change with later inputs. */
 type ProgressView = Readonly<

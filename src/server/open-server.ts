@@ -6,7 +6,6 @@ import { CLUSTER_ID_BYTES } from '../base/log/cluster-id.ts';
 import type { NodeId } from '../base/log/ids.ts';
 import { START_ID_BYTES } from '../base/log/start-history.ts';
 import { Prng } from '../base/prng.ts';
-import { settlable } from '../base/settlable.ts';
 import { NodeMemory } from '../nodejs/memory/memory.ts';
 import { installNodeNative } from '../nodejs/native.ts';
 import { CutOffNetwork } from '../nodejs/network/cut-off-network.ts';
@@ -139,14 +138,14 @@ export class StartError extends Error {
 export async function openServer(settings: ServerSettings): Promise<RunningServer> {
   if (process.platform === 'win32') throw new StartError(ON_WINDOWS);
   installNodeNative();
-  const { promise: failure, resolve: failed } = settlable<Failure>();
+  const { promise: failure, resolve: failed } = Promise.withResolvers<Failure>();
   let view: NodeView | null = null;
   // A halted node has left its directory, and its memory may have the last copy of the data.
   const onLost = (loss: Failure) => (view === null || view.missingFile === null) && failed(loss);
   const directory = await openDataDirectory(settings.dataDirectory, settings.log, onLost);
   if ('remedy' in directory) throw new StartError(directory);
-  const { promise: joined, resolve: established } = settlable();
-  const usersChecked = settlable();
+  const { promise: joined, resolve: established } = Promise.withResolvers<void>();
+  const usersChecked = Promise.withResolvers<void>();
   if (settings.failureWithoutUsers === undefined) usersChecked.resolve();
   const configuration = await joinedBy(settings, directory);
   const options = [acceptLogger(settings.log), new SharedLookup(), settings.tls ?? null] as const;

@@ -98,7 +98,7 @@ const NO_BRIDGE: LogLine = {
   event: 'tls-heartbeats',
   message:
     `With Node.js ${process.version}, this node can't send heartbeats through TLS during a slow ` +
-    'command, so such a command can cause an election. Use Node.js 20, 22, 24 or 26, or upgrade DKVS',
+    'command, so such a command can cause an election. Use Node.js 26, or upgrade DKVS',
   fields: {},
 };
 

@@ -1,5 +1,4 @@
 import { type Loading, type LoadProgress, loadingText, percentOf } from '../base/loading.ts';
-import { settlable } from '../base/settlable.ts';
 import { NodeClock } from '../nodejs/time/clock.ts';
 import type { LogLine } from '../platform/log.ts';
 import type { Listener } from '../platform/network.ts';
@@ -41,7 +40,7 @@ export async function showLoading<Result>(
       if (clock.now() < pauseAtMs) continue;
       if (listener === null && listenClients !== null && clock.now() >= opensAtMs) {
         // If the address can't be used, the node reports that when it begins to serve.
-        const listening = settlable<string | null>();
+        const listening = Promise.withResolvers<string | null>();
         listener = network.listen(listenClients, port.accept, listening.resolve);
         await listening.promise;
       }

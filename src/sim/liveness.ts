@@ -341,7 +341,7 @@ export class Liveness extends Observer {
   private *rest(): Course {
     const { plan, scheduler } = this.world;
     const expiry = new ExpiryDelay(plan);
-    for (const untilMs = scheduler.nowMs + QUIET_MS; scheduler.nowMs < untilMs; ) {
+    for (const untilMs = scheduler.nowMs + QUIET_MS; scheduler.nowMs < untilMs;) {
       yield Math.min(untilMs, scheduler.nowMs + REST_STEP_MS);
       const leader = this.leader();
       if (leader !== null) expiry.check(leader, scheduler.nowMs);

@@ -14,14 +14,7 @@ const DIRECTORY_ID_BYTES = 16;
 
 type NodeOptions = Parameters<typeof openNode>[0];
 type WithoutDefault =
-  | 'disk'
-  | 'follower'
-  | 'limits'
-  | 'members'
-  | 'name'
-  | 'network'
-  | 'onFatal'
-  | 'raftTiming';
+  'disk' | 'follower' | 'limits' | 'members' | 'name' | 'network' | 'onFatal' | 'raftTiming';
 
 /**
  * Opens a real node on a simulated disk, network and clock, for the simulator, `dkvs/testing` and the

@@ -58,7 +58,7 @@ class Shrinker {
       size >= 1;
       size = size === 1 ? 0 : Math.ceil(size / 2)
     ) {
-      for (let from = 0; from < kept.length; ) {
+      for (let from = 0; from < kept.length;) {
         const rest = [...kept.slice(0, from), ...kept.slice(from + size)];
         if (await this.try({ onlyFaults: rest })) kept = rest;
         else from += size;

@@ -7,9 +7,9 @@ const START_MS = Date.UTC(2027, 0, 1);
 /** More than any cluster writes. */
 const WRITES_PER_MS = 150;
 
-it('a restore of any backup begins above all revisions of all earlier clusters', () => {
+it('a restore of any backup begins above all revisions of all earlier clusters', async () => {
   const step = fc.record({ backup: fc.nat(), runsMs: fc.integer({ min: 2, max: 1e9 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const backups = [{ revision: 1000, clockMs: START_MS - 1, highest: 1000 }];
       let [nowMs, issued] = [START_MS, 5000];

@@ -4,9 +4,9 @@ import { AssertionError, assert as holds, unreachable } from '../../src/base/ass
 import { Queue } from '../../src/base/queue.ts';
 import { fc } from '../properties.ts';
 
-test('a queue behaves like an array', () => {
+test('a queue behaves like an array', async () => {
   const operation = fc.constantFrom('push', 'push', 'push', 'shift', 'pop', 'peek', 'clear', 'at');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
       const queue = new Queue<number>();
       const model: number[] = [];

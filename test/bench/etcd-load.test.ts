@@ -160,7 +160,7 @@ describe('a load on the HTTP/2 server of Node.js', () => {
 it('the server that does nothing answers the HTTP/2 client of Node.js', async () => {
   const server = createTcpServer((socket) => {
     const answerer = new CallAnswerer((bytes) => socket.write(bytes));
-    socket.on('data', (chunk) => answerer.feed(chunk)).on('error', () => {});
+    socket.on('data', (chunk: Buffer) => answerer.feed(chunk)).on('error', () => {});
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   undo.push(async () => void server.close());

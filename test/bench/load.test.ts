@@ -93,7 +93,7 @@ describe('a load', () => {
       let whole = 0;
       const counter = new RespCounter(() => whole++);
       socket.on('error', () => {});
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         whole = 0;
         counter.feed(chunk);
         commands += whole;

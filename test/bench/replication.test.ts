@@ -114,7 +114,7 @@ describe('the warm-up of a server', { skip: slow }, () => {
         socket.write('+OK\r\n');
       });
       socket.on('error', () => socket.destroy());
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         chunks++;
         counter.feed(chunk);
       });

@@ -278,7 +278,7 @@ export function networkConformance(name: string, world: NetworkWorld): void {
       const random = new Prng(1);
       const sent = random.bytes(1_000_000);
       const [client, server] = await pair();
-      for (let at = 0; at < sent.length; ) {
+      for (let at = 0; at < sent.length;) {
         const to = Math.min(sent.length, at + 1 + random.below(40_000));
         client.stream.write(sent.subarray(at, to));
         at = to;

@@ -292,13 +292,13 @@ const withoutAdded = (frame: Uint8Array): string =>
 
 /** Corrects the checksums of frames, as far as their lengths allow. */
 function resealFrames(bytes: Uint8Array): void {
-  for (let at = 0; at + 12 <= bytes.length; ) {
+  for (let at = 0; at + 12 <= bytes.length;) {
     const length = readU32(bytes, at + 4);
     const fieldsEnd = bytes[at + 8] === 20 ? at + 52 : at + length;
     reseal(bytes, at, at + 4, fieldsEnd);
     if (length < 12) return;
     if (bytes[at + 8] === 20) {
-      for (let record = at + 52; record + 28 <= at + length && record + 28 <= bytes.length; ) {
+      for (let record = at + 52; record + 28 <= at + length && record + 28 <= bytes.length;) {
         const recordBytes = readU32(bytes, record + 4);
         reseal(bytes, record, record + 4, record + recordBytes);
         record += Math.max(28, recordBytes);

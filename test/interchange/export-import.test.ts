@@ -92,14 +92,14 @@ describe('dkvs export', () => {
 });
 
 describe('a line of an export', () => {
-  it('decodes to the same key and value, whatever their bytes', () => {
+  it('decodes to the same key and value, whatever their bytes', async () => {
     const odd = fc.constantFrom('a', '"', '\\', '\n', '\0', 'ü', '\u2028', '\ufeff', '😀');
     const field = fc.oneof(
       fc.uint8Array({ minLength: 1, maxLength: 12 }),
       fc.array(odd, { minLength: 1, maxLength: 8 }).map((text) => Buffer.from(text.join(''))),
     );
     const time = fc.maxSafeInteger().filter((ms) => ms > 0);
-    fc.assert(
+    await fc.assert(
       fc.property(field, field, fc.option(time), (key, value, expiresAtMs) => {
         const plain = (bytes: Uint8Array) => Uint8Array.from(bytes);
         const element = [plain(key), plain(value)] as const;

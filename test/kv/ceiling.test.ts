@@ -69,10 +69,10 @@ test('above the ceiling, a command may still move data, or add as much as its ow
   }
 });
 
-test('a ceiling is rounded down a little, leaves the time as it is, and goes with the next time', () => {
+test('a ceiling is rounded down a little, leaves the time as it is, and goes with the next time', async () => {
   const upTo = (max: number) => fc.integer({ min: 0, max });
   const ceilings = fc.tuple(upTo(2 ** 44), upTo(44)).map(([bytes, shift]) => bytes / 2 ** shift);
-  fc.assert(
+  await fc.assert(
     fc.property(upTo(2 ** 48 - 1), ceilings, (timeMs, ceilingBytes) => {
       const payload = Uint8Array.of(2, ...new Uint8Array(10));
       writeTime(payload, 0, timeMs);

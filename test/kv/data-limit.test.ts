@@ -273,7 +273,7 @@ describe('above the limit, from feature level 7 on', () => {
     });
   });
 
-  it('any command is refused exactly if it would add data', { skip: slow }, () => {
+  it('any command is refused exactly if it would add data', { skip: slow }, async () => {
     const few = fc.constantFrom('', 'a', 'b', 'ab', '7', '10').map(bytes);
     const commands = fc.array(olderCommandOver(few, few), { maxLength: 30, size: 'max' });
     const property = fc.property(commands, fc.constantFrom(70, 150), (commands, limit) => {
@@ -290,7 +290,7 @@ describe('above the limit, from feature level 7 on', () => {
         assert.equal(machine.dataBytes, mustFail ? dataBytes : free.dataBytes, command.kind);
       }
     });
-    fc.assert(property, { numRuns: 100 });
+    await fc.assert(property, { numRuns: 100 });
   });
 
   it('a key that has expired makes room for one of its length', () => {
@@ -366,7 +366,7 @@ describe('a command that may not grow the data, whatever there is', () => {
       ? Math.max(0, command.newKey.length - command.key.length)
       : 0;
 
-  it('never does; only RENAME may, by the length of the new name', { skip: slow }, () => {
+  it('never does; only RENAME may, by the length of the new name', { skip: slow }, async () => {
     const property = fc.property(fc.array(commandOver(few, few), { maxLength: 40 }), (commands) => {
       const machine = machineOfLevel(7);
       for (const command of commands) {
@@ -377,7 +377,7 @@ describe('a command that may not grow the data, whatever there is', () => {
         assert.ok(machine.dataBytes <= dataBytes + growthOf(command), command.kind);
       }
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 
   it('is a renewed lock, a deletion, a read, or several of them', () => {

@@ -268,7 +268,7 @@ const hugePositions: [Command, number][] = [
 for (const level of [1, FEATURE_LEVEL]) {
   test(`replies and the whole state match the reference machine at feature level ${level}`, {
     skip: slow,
-  }, () => {
+  }, async () => {
     const command = olderCommandOver(fewKeys, fewValues);
     const commands = fc.array(fc.tuple(command, fc.nat({ max: 5 })), {
       maxLength: 60,
@@ -289,6 +289,6 @@ for (const level of [1, FEATURE_LEVEL]) {
       }
       assert.equal(machine.size, Number(reference.apply(['DBSIZE'], timeMs).slice(1)));
     });
-    fc.assert(property, { numRuns: 200, examples: [[hugePositions]] });
+    await fc.assert(property, { numRuns: 200, examples: [[hugePositions]] });
   });
 }

@@ -22,13 +22,13 @@ function assertClose(actual: number, expected: number, what: string): void {
 }
 
 describe('a number', () => {
-  it('is printed with 14 digits, and read back', () => {
+  it('is printed with 14 digits, and read back', async () => {
     const property = fc.property(finite, (value) => {
       const text = numberToString(value);
       assertClose(Number(value.toPrecision(14)), parseNumber(text)!, text);
       assert.equal(parseNumber(general(value, 17)), value);
     });
-    fc.assert(property, settings);
+    await fc.assert(property, settings);
   });
 
   it('is rounded half to even', () => {
@@ -43,12 +43,12 @@ describe('a number', () => {
     assert.equal(exponentialText(99995, 3), '1.000e+05');
   });
 
-  it('consists of a mantissa and an exponent', () => {
+  it('consists of a mantissa and an exponent', async () => {
     const property = fc.property(finite, (value) => {
       const { mantissa, exponent } = partsOf(value);
       assert.equal(floatOf(mantissa, exponent), Math.abs(value));
     });
-    fc.assert(property, settings);
+    await fc.assert(property, settings);
   });
 
   it('is read as C reads it', () => {
@@ -73,7 +73,7 @@ describe('a number', () => {
 
 describe('a format', () => {
   // JavaScript rounds ties up, which only a few short numbers are.
-  it('has the digits of toFixed and toExponential, except for ties', () => {
+  it('has the digits of toFixed and toExponential, except for ties', async () => {
     const decimals = fc.integer({ min: 0, max: 20 });
     const property = fc.property(finite, decimals, (value, count) => {
       const [digits, exponent] = exponentialText(value, count).split('e');
@@ -82,12 +82,12 @@ describe('a format', () => {
       if (Math.abs(value) < 1e21)
         assertClose(Number(fixed(value, count)), Number(value.toFixed(count)), `${value}`);
     });
-    fc.assert(property, settings);
+    await fc.assert(property, settings);
   });
 });
 
 describe('an elementary function', () => {
-  it('agrees with JavaScript, except for the last bits', { skip: slow }, () => {
+  it('agrees with JavaScript, except for the last bits', { skip: slow }, async () => {
     const base = fc.double({ min: 1e-5, max: 1e5, noNaN: true });
     const exponent = fc.double({ min: -50, max: 50, noNaN: true });
     const property = fc.property(base, exponent, (x, y) => {
@@ -96,7 +96,7 @@ describe('an elementary function', () => {
       assertClose(logarithm10(x), Math.log10(x), `log10 ${x}`);
       assertClose(power(x, y), x ** y, `${x} ^ ${y}`);
     });
-    fc.assert(property, settings);
+    await fc.assert(property, settings);
   });
 
   it('has the same special cases', () => {

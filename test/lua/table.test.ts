@@ -26,7 +26,7 @@ const key = fc.oneof(fc.integer({ min: -1, max: 12 }), fc.constantFrom('a', 'b',
 const value = fc.option(fc.integer(), { nil: undefined });
 
 describe('a table', () => {
-  it('holds what a map would', () => {
+  it('holds what a map would', async () => {
     const writes = fc.array(fc.tuple(key, value), { maxLength: 60 });
     const property = fc.property(writes, (list) => {
       const table = new LuaTable();
@@ -44,7 +44,7 @@ describe('a table', () => {
       for (const [at, item] of found) assert.equal(item, model.get(at));
       for (const [at, item] of model) assert.equal(table.get(at), item);
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 
   it('lists its numbered items first, and then the others in the order of their arrival', () => {

@@ -262,13 +262,13 @@ test('keys and values have limits, and the error names them', () => {
   assert.equal(parse(`SET k ${most} IFEQ ${most}`).kind, 'set');
 });
 
-test('every accepted command fits into a log entry', () => {
+test('every accepted command fits into a log entry', async () => {
   const keys = fc.array(fc.string({ unit: fc.constantFrom('k'), minLength: 1, maxLength: 10 }), {
     minLength: 1,
     maxLength: 80,
     size: 'max',
   });
-  fc.assert(
+  await fc.assert(
     fc.property(keys, (keys) => {
       const command = parseArgs(['DEL', ...keys].map(bytes));
       if (command.kind === 'error') {

@@ -62,7 +62,7 @@ describe("the reader of a leader's replies", () => {
     const bytes = written(replies);
     const reader = new ForwardedReplyReader();
     const read = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const chunk = bytes.slice(at, at + 1 + random.below(12));
       at += chunk.length;
       reader.feed(chunk);

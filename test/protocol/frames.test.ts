@@ -239,9 +239,9 @@ describe('frames: every kind', () => {
     for (let size = 1; size < 200; size++) assert.deepEqual(readAll(split(stream, size)), frames);
   });
 
-  it('is decoded from random pieces', () => {
+  it('is decoded from random pieces', async () => {
     const frames = images.map(({ frame }) => frame);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: stream.length }), { maxLength: 30 }),
         (cuts) => {
@@ -626,8 +626,8 @@ describe('frames: invalid ones', () => {
     assert.equal(only(readAll([concatBytes([broken, PING]), PING])).kind, 'Defect');
   });
 
-  it('never make a reader throw', () => {
-    fc.assert(
+  it('never make a reader throw', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 300 }),
         fc.integer({ min: 1, max: 40 }),
@@ -661,9 +661,9 @@ describe('frames: any message', () => {
   const u53 = fc.maxSafeNat();
   const heads = fc.record({ from: fc.nat(2 ** 32 - 1), to: fc.nat(2 ** 32 - 1), term: u53 });
 
-  it('is decoded as it was encoded, in pieces', () => {
+  it('is decoded as it was encoded, in pieces', async () => {
     const any = fc.tuple(heads, u53, u53, u53, fc.boolean(), fc.integer({ min: 1, max: 70 }));
-    fc.assert(
+    await fc.assert(
       fc.property(any, ([{ from, to, term: its }, a, b, c, yes, size]) => {
         const its2 = { from: nodeId(from), to: nodeId(to), term: its as Term };
         const response = {

@@ -52,21 +52,21 @@ function quoted(arg: string): string {
   return `"${arg.replace(/[^ !#-[\]-~]/g, escaped)}"`;
 }
 
-test('quoted arguments are read back unchanged', () => {
+test('quoted arguments are read back unchanged', async () => {
   const args = fc.array(fc.uint8Array({ maxLength: 12 }).map((arg) => byteString(arg)));
-  fc.assert(
+  await fc.assert(
     fc.property(args, (args) => {
       assert.deepEqual(split(args.map(quoted).join(' ')), args);
     }),
   );
 });
 
-test('any line is split or rejected, without reading past its end', () => {
+test('any line is split or rejected, without reading past its end', async () => {
   const line = fc.string({
     unit: fc.constantFrom('"', "'", '\\', 'x', '4', '1', ' ', 'n'),
     maxLength: 14,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(line, (line) => {
       const args = split(line);
       if (args !== null) assert.ok(args.join('').length <= line.length);

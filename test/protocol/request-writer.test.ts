@@ -34,11 +34,11 @@ test('a request in an arena is the same, and takes no second buffer unless a tex
   assert.deepEqual(encodeRequestIn(arena, ['GET', 'é']), encodeRequest(['GET', 'é']));
 });
 
-test('the request parser reads what the writer wrote', { skip: slow }, () => {
+test('the request parser reads what the writer wrote', { skip: slow }, async () => {
   const arg = fc.oneof(fc.string({ unit: 'binary' }), fc.uint8Array({ maxLength: 300 }));
   const requests = fc.array(fc.array(arg, { minLength: 1, maxLength: 5 }), { maxLength: 5 });
   const encoder = new TextEncoder();
-  fc.assert(
+  await fc.assert(
     fc.property(requests, (requests) => {
       // Some were encoded before.
       const mixed = requests.map((args, i) => (i % 3 === 2 ? encodeRequest(args) : args));

@@ -213,11 +213,11 @@ test('skipped requests are checked as strictly as others', () => {
   }
 });
 
-test('unbalanced quotes end the stream in skipped lines too', { skip: slow }, () => {
+test('unbalanced quotes end the stream in skipped lines too', { skip: slow }, async () => {
   const { inlineBytesMax } = limits;
   const piece = fc.constantFrom('"', "'", '\\', ' ', 'a', '\\"', "\\'", '" ', "' ");
   const lines = fc.array(piece, { minLength: 5, maxLength: 30 }).map((pieces) => pieces.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(lines, anyCuts, (line, cuts) => {
       const long = bytes(`${'x'.repeat(inlineBytesMax)} ${line}\r\nPING\r\n`);
       const isBalanced = splitInline(bytes(line)) !== null;
@@ -264,8 +264,8 @@ test('lines, arguments and requests can be as long as their limits', () => {
 
 const anyArgs = fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 6 });
 
-test('any requests are read back unchanged, for any chunk sizes', () => {
-  fc.assert(
+test('any requests are read back unchanged, for any chunk sizes', async () => {
+  await fc.assert(
     fc.property(fc.array(anyArgs, { maxLength: 8 }), anyCuts, (requests, cuts) => {
       const stream = concatBytes(requests.map((args) => request(...args)));
       const { requests: parsed, error } = parse(cutAt(stream, cuts));
@@ -279,7 +279,7 @@ test('any requests are read back unchanged, for any chunk sizes', () => {
   );
 });
 
-test('the result never depends on the chunk sizes, even for random bytes', () => {
+test('the result never depends on the chunk sizes, even for random bytes', async () => {
   const piece = fc.constantFrom(
     '*1\r\n',
     '*2\r\n',
@@ -295,7 +295,7 @@ test('the result never depends on the chunk sizes, even for random bytes', () =>
     ' ',
   );
   const stream = fc.array(piece, { maxLength: 30 }).map((pieces) => bytes(pieces.join('')));
-  fc.assert(
+  await fc.assert(
     fc.property(stream, anyCuts, (whole, cuts) => {
       const result = parse([whole]);
       assert.deepEqual(parse(cutAt(whole, cuts)), result);

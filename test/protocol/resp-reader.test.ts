@@ -77,8 +77,8 @@ test('every type of RESP2 and RESP3 is read, for any chunk sizes', () => {
   assert.ok(Number.isNaN((readAll([bytes(',nan\r\n')]).values[0] as { value: number }).value));
 });
 
-test('any sequence of elements is read, for any chunk sizes', () => {
-  fc.assert(
+test('any sequence of elements is read, for any chunk sizes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...elements)), anyCuts, (chosen, cuts) => {
       const stream = bytes(chosen.map(([text]) => text).join(''));
       const expected = { values: chosen.map(([, value]) => value), error: null };

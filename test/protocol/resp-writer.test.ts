@@ -202,9 +202,9 @@ test('integers keep their digits around each power of ten', () => {
     assert.equal(written(integer(value)), `:${value}\r\n`);
 });
 
-test('written replies are read back unchanged, for any chunk sizes', { skip: slow }, () => {
+test('written replies are read back unchanged, for any chunk sizes', { skip: slow }, async () => {
   const turns = fc.array(fc.array(anyReply, { maxLength: 6 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(turns, anyCuts, fc.constantFrom(2, 3), (turns, cuts, protocol) => {
       const writer = new RespWriter();
       writer.protocol = protocol;

@@ -17,9 +17,9 @@ test('majorityOf: the smallest number such that two of that size always meet', (
   }
 });
 
-test('reachedByMajority: returns the largest value that a majority has reached', () => {
+test('reachedByMajority: returns the largest value that a majority has reached', async () => {
   const voters = fc.array(fc.nat(20), { minLength: 1, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(voters, (values) => {
       let dumb = -1;
       for (const candidate of values) {
@@ -42,8 +42,8 @@ function runsOf(terms: readonly number[]): TermRuns {
   return runs;
 }
 
-test('TermRuns: returns the same terms as an array of all terms', () => {
-  fc.assert(
+test('TermRuns: returns the same terms as an array of all terms', async () => {
+  await fc.assert(
     fc.property(logs, fc.nat(31), (terms, cut) => {
       const runs = runsOf(terms);
       const kept = terms.slice(0, cut);
@@ -57,8 +57,8 @@ test('TermRuns: returns the same terms as an array of all terms', () => {
   );
 });
 
-test('findConflictByTerm: returns the last index whose term is not above the given one', () => {
-  fc.assert(
+test('findConflictByTerm: returns the last index whose term is not above the given one', async () => {
+  await fc.assert(
     fc.property(logs, fc.nat(30), fc.nat(8), (terms, at, ofTerm) => {
       const from = Math.min(at, terms.length);
       let dumb = from;
@@ -68,8 +68,8 @@ test('findConflictByTerm: returns the last index whose term is not above the giv
   );
 });
 
-test('two logs that back up in turn find where they agree, in at most one step for each term', () => {
-  fc.assert(
+test('two logs that back up in turn find where they agree, in at most one step for each term', async () => {
+  await fc.assert(
     fc.property(logs, logs, (mine, theirs) => {
       const leader = runsOf(mine);
       const follower = runsOf(theirs);
@@ -101,9 +101,9 @@ test('TermRuns rejects runs that no log can have', () => {
   assert.throws(() => runsOf([3, 2]), /S18/);
 });
 
-test('Inflights: the ring behaves like a list', () => {
+test('Inflights: the ring behaves like a list', async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(50), fc.nat(9)), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 5 }), steps, (capacity, script) => {
       const ring = new Inflights(capacity);
       let list: [last: number, bytes: number][] = [];

@@ -44,7 +44,7 @@ const lag = (harness: Harness) => harness.raft(1).status.log.lastIndex - reached
 
 /** Time passes, tick by tick of the leader, and all that follows from each happens at once. */
 function pass(harness: Harness, ms: number, then: () => void = () => {}): void {
-  for (const endMs = harness.nowMs + ms; harness.nowMs < endMs; ) {
+  for (const endMs = harness.nowMs + ms; harness.nowMs < endMs;) {
     harness.timeout(1);
     harness.settle();
     then();

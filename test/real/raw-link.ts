@@ -19,7 +19,7 @@ export class RawLink {
 
   constructor(socket: Socket) {
     this.socket = socket;
-    socket.on('data', (chunk) => this.read(chunk));
+    socket.on('data', (chunk: Buffer) => this.read(chunk));
   }
 
   /** Sends a pipeline, and waits for one reply to each request. */

@@ -88,7 +88,7 @@ export async function importFromRelease<T>(release: Release, paths: readonly str
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20.19',
+    target: 'node26',
     logLevel: 'error',
   });
   return import(pathToFileURL(outfile).href);
@@ -107,7 +107,7 @@ async function bundle(checkout: string): Promise<void> {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20.19',
+    target: 'node26',
     logLevel: 'error',
     plugins: [ownUrls(checkout)],
   });
@@ -122,7 +122,7 @@ async function bundleAsFunction(checkout: string, release: Release): Promise<voi
     bundle: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20.19',
+    target: 'node26',
     logLevel: 'error',
     banner: { js: `/*${release.padEnd(12, '0')}*/${head}` },
     footer: { js: '})' },

@@ -80,7 +80,7 @@ describe('faults', { skip: slow }, () => {
   test("hang all followers' disks, so that nothing is committed for a while", () => {
     const world = serving(quietPlan());
     const { counts } = world.coverage;
-    for (const random = new Prng(1); !counts.has('all followers’ disks hang'); ) {
+    for (const random = new Prng(1); !counts.has('all followers’ disks hang');) {
       world.leader!.diskHangsUntilMs = 0;
       FAULTS['hung-disks']!(world, random);
     }

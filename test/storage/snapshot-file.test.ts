@@ -145,7 +145,7 @@ test('is divided into chunks of complete parts', () => {
     const { bytes, shape } = fileOf(meta, new Uint8Array(length).fill(1), BLOCK);
     for (const bytesMax of [1, 17, 18, 36, 40, 512, 530, 560, 2000]) {
       let blocks = 0;
-      for (let from = 0; from < bytes.length; ) {
+      for (let from = 0; from < bytes.length;) {
         const end = chunkEnd(shape, from, bytesMax);
         assert.ok(end > from && end <= bytes.length, `${from} of ${bytes.length}: ${end}`);
         if (end - from > bytesMax) {

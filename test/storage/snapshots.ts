@@ -71,7 +71,7 @@ export function take(run: Run, at: number, inTerm = 1): Snapshot {
 export function receive(run: Run, { snapshot, shape, bytes }: SnapshotFile): true | string {
   const receiver = run.storage.snapshots.receive(snapshot);
   let result = 'nothing' as true | string;
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const end = chunkEnd(shape, from, snapshotLimits.snapshotChunkBytesMax);
     let called = false;
     receiver.add(from, bytes.subarray(from, end), (told) => {
@@ -96,7 +96,7 @@ export function contents(run: Run, info: SnapshotInfo): Uint8Array {
 /** Reads a snapshot as the leader does for a follower. */
 export function readChunks(run: Run, info: SnapshotInfo, bytesMax: number): Uint8Array | 'gone' {
   const chunks: Uint8Array[] = [];
-  for (let offset = 0; offset < info.bytes; ) {
+  for (let offset = 0; offset < info.bytes;) {
     const before = chunks.length;
     run.storage.snapshots.readChunk(info, offset, bytesMax, (result) => {
       assert.ok(!(result instanceof Error), String(result));

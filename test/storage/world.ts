@@ -196,7 +196,7 @@ export function readLog(run: Run): string[] {
   const { base, lastIndex, termRuns } = run.storage.recovered;
   const termAt = (at: Index) => termRuns.findLast(({ from }) => from <= at)?.term ?? base.term;
   const read: string[] = [];
-  for (let from = base.index + 1; from <= lastIndex; ) {
+  for (let from = base.index + 1; from <= lastIndex;) {
     let got = 0;
     run.storage.readEntries(index(from), lastIndex, 4096, termAt, (result) => {
       if (result instanceof Error) assert.fail(result.message);

@@ -188,12 +188,12 @@ describe('the documentation', () => {
     const limits = `1 byte to ${keyBytesMax / 1024} KiB long. Values are limited to ${valueBytesMax / 1024 ** 2} MiB`;
     assert.ok(readme.includes(limits), limits);
     assert.ok(readme.includes(`Version ${manifest.version.replace(/\.\d+$/, '')}:`));
-    const [oldest, next] = manifest.engines.node.match(/\d+\.\d+(?=\.0)/g);
-    const node = `Node.js ${oldest}, or ${next} and newer`;
+    const [, oldest] = /^>=(\d+)\.0\.0$/.exec(manifest.engines.node)!;
+    const node = `Node.js ${oldest} or newer`;
     for (const path of ['README.md', 'docs/start/getting-started.md']) {
       assert.ok(page(path).text.replaceAll(/\s+/g, ' ').includes(node), path);
     }
-    assert.ok(page('.github/workflows/ci.yml').text.includes(`"${oldest}.0"`));
+    assert.ok(page('.github/workflows/ci.yml').text.includes(`"${oldest}.0.0"`));
     for (const { path, text } of allPages()) {
       for (const [, version] of text.matchAll(/dkvs-([\d.]+)\.tgz/g)) {
         assert.equal(version, manifest.version, path);

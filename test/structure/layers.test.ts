@@ -304,7 +304,7 @@ describe('a portable layer', () => {
       const { types, lib } = JSON.parse(readFileSync(file, 'utf8')).compilerOptions;
       assert.deepEqual(types, [], file);
       // Symbol.asyncDispose is all that the client needs beyond the language (`await using`).
-      const expected = layer === 'client' ? ['es2023', 'esnext.disposable'] : ['es2023'];
+      const expected = layer === 'client' ? ['es2025', 'esnext.disposable'] : ['es2025'];
       assert.deepEqual(lib, expected, file);
     }
   });

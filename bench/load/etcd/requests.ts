@@ -40,7 +40,7 @@ export function numberStreams(
 ): { readonly nextStream: number; readonly dataBytes: number } {
   let stream = firstStream;
   let dataBytes = 0;
-  for (let at = 0; at < calls.length; ) {
+  for (let at = 0; at < calls.length;) {
     const length = calls.readUIntBE(at, 3);
     calls.writeUInt32BE(stream, at + 5);
     if (calls[at + 3] === FrameType.Data) {

@@ -16,7 +16,7 @@ export class Store {
   /** Sets every key of the batch. */
   apply(batch: Buffer): void {
     const { buffer, byteOffset } = batch;
-    for (let at = BATCH_HEADER_BYTES; at < batch.length; ) {
+    for (let at = BATCH_HEADER_BYTES; at < batch.length;) {
       const keyAt = at + RECORD_HEADER_BYTES;
       const valueAt = keyAt + batch.readUInt32LE(at);
       const valueBytes = batch.readUInt32LE(at + LENGTH_BYTES);

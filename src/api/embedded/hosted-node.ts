@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import { withSourceLines } from '../../nodejs/source-lines.ts';
 import type { LogLine } from '../../platform/log.ts';
@@ -29,7 +28,7 @@ const LOOK_MS = 500;
  *  the program. */
 export class HostedNode {
   private readonly send: (message: FromNode, sent: () => void) => void;
-  private readonly stops = settlable<string>();
+  private readonly stops = Promise.withResolvers<string>();
   private serve: ServeSettings | null = null;
   private server: StartedServer | null = null;
   /** Whether the node may replace the member of its own name, but first tries an ordinary start. So an

@@ -2,7 +2,6 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { settlable } from '../../base/settlable.ts';
 import { nodeFlags } from '../../nodejs/node-flags.ts';
 import type { FromNode, NodeLogLine, NodeSettings, ReadyNode, Start, ToNode } from './messages.ts';
 
@@ -37,12 +36,12 @@ export class NodeProcess {
   readonly ready: Promise<ReadyNode>;
   /** Resolves when the process is gone. */
   readonly ended: Promise<Ending>;
-  private readonly whenReady = settlable<ReadyNode>();
-  private readonly whenEnded = settlable<Ending>();
+  private readonly whenReady = Promise.withResolvers<ReadyNode>();
+  private readonly whenEnded = Promise.withResolvers<Ending>();
   private readonly log: (line: NodeLogLine) => void;
   private child: ChildProcess;
   private isStopping = false;
-  private stays = settlable<string>();
+  private stays = Promise.withResolvers<string>();
   /** The calls of `check` that await their answers, in order. */
   private readonly checks: ((reason: string | null) => void)[] = [];
   /** Whether the process is gone. */
@@ -123,7 +122,7 @@ export class NodeProcess {
    * @returns why the node has not left; null if it has left and ended
    */
   async leave(timeoutMs: number): Promise<string | null> {
-    this.stays = settlable<string>();
+    this.stays = Promise.withResolvers<string>();
     this.send({ kind: 'leave', timeoutMs });
     const outcome = await Promise.race([this.stays.promise, this.ended]);
     if (typeof outcome === 'string') return outcome;

@@ -85,7 +85,7 @@ export async function* decodeBlocks(
   after: Index,
   compression: Compression | null = null,
 ): AsyncGenerator<LogBlock> {
-  for (let offset = 0, position = after; ; ) {
+  for (let offset = 0, position = after; ;) {
     const corrupt = (what: string) => new CorruptLog(`the block at byte ${offset} ${what}`);
     const header = await read(offset, HEADER_BYTES);
     if (header.length === 0) return;
@@ -120,7 +120,7 @@ export async function* decodeBlocks(
 /** Decodes and verifies consecutive records. The entries are not copies. @throws CorruptLog */
 export function decodeEntries({ after, records }: Pick<LogBlock, 'after' | 'records'>): Entry[] {
   const entries: Entry[] = [];
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const index = after + entries.length + 1;
     const entry = decodeEntry(records, at, records.length, records.length);
     if (typeof entry === 'string') throw new CorruptLog(`entry ${index} is invalid (${entry})`);

@@ -83,7 +83,7 @@ export class BackupFetcher {
     const { point, reports } = await acknowledgedPoint(client, seeds, timeoutMs);
     const failed = new Set<string>();
     let why = '';
-    for (let round = 1; ; ) {
+    for (let round = 1; ;) {
       this.checkStopped();
       const isFirst = round === 1 && failed.size === 0;
       const current = isFirst ? reports : await askAll(client, seeds, timeoutMs);

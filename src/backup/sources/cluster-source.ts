@@ -76,7 +76,7 @@ async function copyHistory(
   const session = member.connect();
   try {
     let extent = await askExtent(session, timeoutMs);
-    for (const untilMs = session.clock.now() + timeoutMs; extent.last < point; ) {
+    for (const untilMs = session.clock.now() + timeoutMs; extent.last < point;) {
       if (session.clock.now() > untilMs) throw new NodeFailed(`it hasn't applied entry ${point}`);
       await pause(session.clock, PAUSE_MS);
       extent = await askExtent(session, timeoutMs);

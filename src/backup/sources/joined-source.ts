@@ -72,7 +72,7 @@ async function* entriesOf(
   after: Index,
   last: Index,
 ): AsyncGenerator<readonly Entry[]> {
-  for (let position = after; position < last; ) {
+  for (let position = after; position < last;) {
     const before = position;
     let failure = new BackupError(`no source has entry ${position + 1}`);
     for (const source of sources) {

@@ -71,7 +71,7 @@ async function copyFiles(folder: ArchiveFolder, site: string, io: Io): Promise<C
   const corrupt = await withFolder(copy, (opened) => checkCopy(opened, folder.path));
   let copied = 0;
   // A file that vanishes was merged into a new one, which the next listing has.
-  for (let hasVanished = true; hasVanished; ) {
+  for (let hasVanished = true; hasVanished;) {
     hasVanished = false;
     const marks = [...folder.marks('accepted'), ...folder.marks('forked')];
     const files = [...folder.files(), ...marks.map((mark) => ({ ...mark, name: markName(mark) }))];

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../api/client.ts';
-import { settlable } from '../../base/settlable.ts';
 import { CliError, ExitCode, OutputLost } from '../../nodejs/exit.ts';
 import { installNodeNative } from '../../nodejs/native.ts';
 import { flag, option } from '../../nodejs/settings/options.ts';
@@ -105,7 +104,7 @@ async function runDemo(
   };
   transcript.say('DKVS failover demo: three nodes with real processes, files and fsyncs');
   transcript.say(`The data is in ${directory}${isKept ? '' : ' and is deleted at the end'}.`);
-  const stopped = settlable<'interrupted'>();
+  const stopped = Promise.withResolvers<'interrupted'>();
   const release = io.onStop(() => stopped.resolve('interrupted'));
   const ending = await Promise.race([runSteps(context), stopped.promise, cluster.broken]);
   if (ending === 'completed') transcript.summary(ledger.acknowledged);

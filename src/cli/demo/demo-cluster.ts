@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '../../api/client.ts';
-import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import { askAll, askStatus, leaderAmong } from '../../client/members/member-reports.ts';
 import { CliError, ExitCode } from '../../nodejs/exit.ts';
@@ -48,7 +47,7 @@ export class DemoCluster extends Supervisor {
   private isClosed = false;
 
   constructor(members: readonly MemberAddress[], directory: string) {
-    const broken = settlable<CliError>();
+    const broken = Promise.withResolvers<CliError>();
     const logs = new Map<string, string[]>();
     super({
       members,

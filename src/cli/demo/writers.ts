@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { Client } from '../../client/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
@@ -31,7 +30,7 @@ export class Writers {
   private running: Promise<unknown> = Promise.resolve();
   private isStopped = false;
   /** Paused writers wait for this promise; null while they aren't paused. */
-  private pausing: Settlable<void> | null = null;
+  private pausing: PromiseWithResolvers<void> | null = null;
 
   constructor(connect: () => Client, count: number, options: WriterOptions = {}) {
     this.clients = Array.from({ length: count }, connect);
@@ -59,7 +58,7 @@ export class Writers {
 
   /** Pauses the writers after their current command. */
   pause(): void {
-    this.pausing = settlable();
+    this.pausing = Promise.withResolvers<void>();
   }
 
   resume(): void {

@@ -92,7 +92,7 @@ export async function runImport(
   }
 
   try {
-    for (let last = 'the start'; ; ) {
+    for (let last = 'the start'; ;) {
       // Ctrl-C must be able to end this wait, because the next line of standard input may never come.
       const next = await interruption.before(found.next());
       if (next === null) throw new CliError(ExitCode.Other, `interrupted after ${last}`);

@@ -1,6 +1,5 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { settlable } from '../../base/settlable.ts';
 import { SecretLogin } from '../../client/nodes/login.ts';
 import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { dkvsProgram } from '../../nodejs/package-root.ts';
@@ -31,7 +30,7 @@ export async function startInBackground(options: LocalClusterOptions): Promise<n
     stdio: ['ignore', 'ignore', log.descriptor ?? 'ignore', 'ipc'],
   });
   log.close();
-  const { promise: served, resolve: serves } = settlable<'serves'>();
+  const { promise: served, resolve: serves } = Promise.withResolvers<'serves'>();
   let hasReported = false;
   let isInterrupted = false;
   child.on('message', (news: News) => {

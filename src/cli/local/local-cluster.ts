@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Settlable, settlable } from '../../base/settlable.ts';
 import { listed } from '../../base/texts.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
@@ -89,7 +88,7 @@ export class LocalCluster {
   private readonly nodes: NodeControl;
   private readonly logs: ClusterLogs;
   private readonly background: LocalClusterOptions['background'];
-  private readonly stopRequest: Settlable<void> = settlable();
+  private readonly stopRequest: PromiseWithResolvers<void> = Promise.withResolvers();
   private announcement: Announcement | null = null;
   /** The lost nodes that the user has been told about. */
   private readonly reported: Set<string> = new Set();

@@ -76,7 +76,7 @@ export function fileOf(stream: Writable): number | null {
 export function writeWhole(descriptor: number): NonNullable<Writable['_write']> {
   return (chunk: Uint8Array, _encoding, done) => {
     try {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         const written = writeSync(descriptor, chunk, at, chunk.length - at);
         if (written === 0) throw new Error('nothing was written');
         at += written;

@@ -1,4 +1,3 @@
-import { settlable } from '../../base/settlable.ts';
 import type { Io, StopSignal } from './io.ts';
 
 /** Time limit for a clean stop after the supervisor has ended, in ms. */
@@ -12,7 +11,7 @@ export class StopRequests {
   readonly release: () => void;
 
   constructor(io: Io, isSupervised: boolean) {
-    const [first, second] = [settlable<string>(), settlable<string>()];
+    const [first, second] = [Promise.withResolvers<string>(), Promise.withResolvers<string>()];
     this.first = first.promise;
     this.second = second.promise;
     let signals = 0;

@@ -86,7 +86,7 @@ export async function temporaryCopy(chunks: Chunks, name: string): Promise<numbe
 export async function* chunksOf(descriptor: number, name: string): AsyncGenerator<Uint8Array> {
   try {
     const isFile = fstatSync(descriptor).isFile();
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const bytes = await readRange(descriptor, isFile ? offset : null, READ_BYTES);
       if (bytes.length === 0) return;
       offset += bytes.length;

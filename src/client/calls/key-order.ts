@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Address } from '../address.ts';
 import type { ClientRequest, Connection } from '../nodes/connection.ts';
@@ -48,7 +47,7 @@ class KeyQueue {
    *  find that out again. */
   leaderless: LeaderlessNodes | null = null;
   /** Resolved when the last command has ended; null if nothing waits for that. */
-  emptied: Settlable<void> | null = null;
+  emptied: PromiseWithResolvers<void> | null = null;
 
   constructor(key: string) {
     this.key = key;
@@ -195,7 +194,7 @@ export class KeyOrder {
   pendingOn(key: string): Promise<void> | null {
     const queue = this.queues.get(key);
     if (queue === undefined) return null;
-    queue.emptied ??= settlable();
+    queue.emptied ??= Promise.withResolvers<void>();
     return queue.emptied.promise;
   }
 

@@ -14,7 +14,7 @@ export type Plain = string | number | bigint | Uint8Array;
  */
 export function argumentOf(value: unknown, name: string): Argument {
   if (typeof value === 'string') {
-    if ((value as string & { isWellFormed(): boolean }).isWellFormed()) return value;
+    if (value.isWellFormed()) return value;
     throw new UsageError(
       `${name} has half of a surrogate pair, which UTF-8 can't hold: call its toWellFormed()`,
     );

@@ -61,8 +61,6 @@ export class PendingWork {
   private readonly timers: Timers;
   private readonly now: () => number;
   private readonly context: AsyncContext;
-  /** How many functions of `withLock` are running. */
-  private functions = 0;
   private writes = new Writes();
   /** Resolves when the writes before `writes` have ended; null if they have. */
   private earlier: Promise<unknown> | null = null;
@@ -82,13 +80,7 @@ export class PendingWork {
   /** Runs the function of `withLock`. */
   async inside<T>(section: Section, run: () => T | Promise<T>): Promise<T> {
     section.hasFunction = true;
-    this.functions++;
-    try {
-      return await this.context.run([...this.sections, section], run);
-    } finally {
-      // Before Node.js 24, a context slows down all promises of the process.
-      if (--this.functions === 0) this.context.disable();
-    }
+    return await this.context.run([...this.sections, section], run);
   }
 
   private get sections(): readonly Section[] {

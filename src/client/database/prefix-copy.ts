@@ -110,7 +110,7 @@ class RecentChanges {
     const { caller, prefix } = this;
     await this.reading;
     const newest = Math.max(revision, (await this.ask('NOW')).next - 1);
-    for (let movedAtMs = caller.nowMs; this.next <= newest; ) {
+    for (let movedAtMs = caller.nowMs; this.next <= newest;) {
       const from = this.next;
       await this.read();
       if (this.hasGap) return;

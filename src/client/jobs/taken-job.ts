@@ -110,7 +110,7 @@ function stackOf(error: Error): string | undefined {
   if (typeof error.stack !== 'string') return undefined;
   // A long message would leave no room for the frames.
   let text = error.stack.replace(error.message, (message) => message.slice(0, ERROR_CHARS_MAX));
-  for (let { cause } = error; cause !== undefined && text.length < STACK_CHARS_MAX; ) {
+  for (let { cause } = error; cause !== undefined && text.length < STACK_CHARS_MAX;) {
     const inner = errorFrom(cause);
     const hasStack = inner === cause && typeof inner.stack === 'string';
     text += `\nCaused by: ${hasStack ? inner.stack : inner.message}`;

@@ -42,7 +42,7 @@ export function partsOfTransaction(args: readonly Argument[]): {
 } {
   const guarded: Argument[] = [];
   const commands: (readonly Argument[])[] = [];
-  for (let at = 1; at < args.length; ) {
+  for (let at = 1; at < args.length;) {
     const length = Number(textOf(args[at]));
     if (isWord(args[at], 'ifrev')) {
       guarded.push(...args.slice(at + 1, at + 2));

@@ -1,6 +1,5 @@
 import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { utf8Encode } from '../../base/bytes/utf8.ts';
-import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { nameOf } from '../checks/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
@@ -39,7 +38,7 @@ const QUIET_TICKS = 16;
 export class TransactionRun {
   readonly caller: Caller;
   /** `transact` resolves it when this run has committed, conflicted or failed. */
-  readonly ended: Settlable<void> = settlable();
+  readonly ended: PromiseWithResolvers<void> = Promise.withResolvers();
   private readonly method: string;
   private prefetched: KeysAtOnce;
   /** The reads by key name. Two concurrent reads of one key have to return the same value. */
@@ -234,7 +233,7 @@ export class TransactionRun {
    * @throws UsageError if a read is pending; the error of a check
    */
   async seal(): Promise<void> {
-    for (let uses = -1, checked = 0; uses !== this.uses; ) {
+    for (let uses = -1, checked = 0; uses !== this.uses;) {
       uses = this.uses;
       for (let tick = 0; tick < QUIET_TICKS; tick++) await null;
       if (this.pendingReads > 0) {

@@ -1,4 +1,3 @@
-import { settlable } from '../../base/settlable.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
@@ -39,7 +38,7 @@ export class JoinedSets implements Target {
       return this.target.command(args, onRepeat);
     }
     if (this.batch === null) {
-      const { promise, resolve } = settlable<Promise<RespValue | null>>();
+      const { promise, resolve } = Promise.withResolvers<Promise<RespValue | null>>();
       this.batch = { args: [], bytes: 0, reply: promise.then((reply) => reply), sent: resolve };
       setImmediate(() => this.send());
     }

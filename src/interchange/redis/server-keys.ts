@@ -74,7 +74,7 @@ export class ServerKeys {
     keys: readonly ScannedKey[],
     { command, originMs }: ExpiryQuestion,
   ): ReadingEach<Found> {
-    for (let from = 0; from < keys.length; ) {
+    for (let from = 0; from < keys.length;) {
       let to = from;
       for (let bytes = 0; to < keys.length && (to === from || bytes < ASKED_BYTES_MAX); to++)
         bytes += keys[to]!.bytes;

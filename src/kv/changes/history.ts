@@ -323,7 +323,7 @@ export class History {
     let scannedTo = from;
     for (let b = this.blockOf(from); b < this.blocks.length; b++) {
       const block = this.blocks[b]!;
-      for (let at = b === 0 ? this.startAt : 0; at < block.end; ) {
+      for (let at = b === 0 ? this.startAt : 0; at < block.end;) {
         const length = recordBytes(block.bytes, at);
         const revisionHere = readU64(block.bytes, at);
         if (revisionHere > scannedTo) {
@@ -450,7 +450,7 @@ export class HistoryCheck {
   }
 
   private addRecords(bytes: Uint8Array): boolean {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const isWhole = bytes.length - at >= HEAD_BYTES;
       const next = isWhole ? at + recordBytes(bytes, at) : Number.POSITIVE_INFINITY;
       if (next > bytes.length || KINDS[codeAt(bytes, at)] === undefined) return false;

@@ -164,8 +164,7 @@ type Parsed<K, T> =
   | ({ readonly kind: 'settingsv5' } & SettingsV2);
 
 type EarlierForm =
-  | { readonly kind: 'ttl'; readonly key: Uint8Array }
-  | { readonly kind: 'flushall' };
+  { readonly kind: 'ttl'; readonly key: Uint8Array } | { readonly kind: 'flushall' };
 
 export interface CopyFields {
   readonly source: Uint8Array;

@@ -27,7 +27,7 @@ function itemBytes(reply: Reply): number {
 
 function packedBytes(reply: PackedReply): number {
   let bytes = 0;
-  for (const cursor = ReplyCursor.of(reply); !cursor.isAtEnd; ) {
+  for (const cursor = ReplyCursor.of(reply); !cursor.isAtEnd;) {
     cursor.next();
     bytes += ITEM_BYTES + cursor.to - cursor.from;
   }

@@ -29,7 +29,7 @@ export class ByteBlocks {
   /** Appends a copy of source[from, to). */
   append(source: Uint8Array, from: number, to: number): void {
     this.bytes += to - from;
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       if (this.lastAt === BLOCK_BYTES) {
         const bytes = this.blocks.length === 0 ? FIRST_BYTES : BLOCK_BYTES;
         this.last = this.spare ?? new Uint8Array(bytes);

@@ -30,7 +30,7 @@ export interface RereadParts {
  */
 export function* rereadKeys(current: () => RereadParts, findings: RereadFindings): Reread {
   let last = 0;
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const parts = current();
     const { treeContext, cells, collections, creation } = parts;
     isOver = true;

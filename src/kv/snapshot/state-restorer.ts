@@ -68,7 +68,7 @@ export class StateRestorer {
     if (reader.header === null || !reader.ended) throw new MalformedState('it ends early');
     const { revision, keysCreated, featureLevel, clockMs } = reader.header;
     this.building ??= builder.build(keysCreated);
-    for (let work = 0; work < workMax; ) {
+    for (let work = 0; work < workMax;) {
       const step = this.building.next();
       if (step.done !== true) {
         work += step.value;

@@ -23,7 +23,7 @@ export function format(call: NativeCall): string {
   machine.search(template);
   const text = new TextBuilder(machine.memory);
   let argument = 1;
-  for (let at = 0; at < template.length; ) {
+  for (let at = 0; at < template.length;) {
     const percent = template.indexOf('%', at);
     const end = percent < 0 ? template.length : percent;
     text.add(template.slice(at, end));

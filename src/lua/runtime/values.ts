@@ -4,13 +4,7 @@ import { LuaTable } from './table.ts';
 /** A Lua value. Nil is represented as undefined, and a string has one character per byte
  *  (base/bytes/native.ts). */
 export type LuaValue =
-  | undefined
-  | boolean
-  | number
-  | string
-  | LuaTable
-  | LuaFunction
-  | LightUserdata;
+  undefined | boolean | number | string | LuaTable | LuaFunction | LightUserdata;
 
 /** The values that a function gets or returns. */
 export type LuaValues = readonly LuaValue[];

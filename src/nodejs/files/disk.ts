@@ -7,7 +7,6 @@ import {
   type DiskFile,
   isNotThere,
 } from '../../platform/disk.ts';
-import { blockBytesOf } from './block-size.ts';
 import { createOwnedFile } from './directory-owner.ts';
 
 /** Whether this process may still change the directory. Asked before every change, so it is cheap. */
@@ -26,7 +25,6 @@ export class NodeDisk implements Disk {
   private readonly descriptor: number;
   /** The size of the blocks in which the file system reports free space; null until it is first
    *  needed. */
-  private blockBytes: number | null = null;
   /** The descriptors of the open files, by the name that each must still have. */
   private readonly descriptors = new Map<string, Set<number>>();
   /** The length of each file when it was last seen. A `DiskFile` can't get shorter. */
@@ -105,8 +103,8 @@ export class NodeDisk implements Disk {
     try {
       const stats = fs.statfsSync(this.directory);
       if (stats.blocks === 0) return Number.POSITIVE_INFINITY;
-      this.blockBytes ??= blockBytesOf(this.directory, stats);
-      return stats.bavail * this.blockBytes;
+      // `bsize` is the best size for a transfer, and can be 256 times as large, as in Docker Desktop.
+      return stats.bavail * (stats.frsize || stats.bsize);
     } catch {
       return Number.POSITIVE_INFINITY;
     }

@@ -83,7 +83,7 @@ export class PendingFile {
   }
 
   write(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += fs.writeSync(this.descriptor!, bytes, at, bytes.length - at, this.length + at);
     }
     this.length += bytes.length;

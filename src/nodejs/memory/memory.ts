@@ -12,8 +12,6 @@ const POOL_VALID_MS = 2000;
 /** The share of the limit for each half of V8's young generation, and the most that V8 gives it. */
 const SEMI_SPACE_SHARE = 1 / 48;
 const SEMI_SPACE_BYTES_MAX = 64 * 2 ** 20;
-/** An older Node.js takes the options of a thorough collection as a request for a young one. */
-const HAS_LAST_RESORT = Number.parseInt(process.versions.node, 10) >= 22;
 
 /** The state of a flag of V8, which all instances share. */
 let mayHeapGrow = true;
@@ -74,7 +72,7 @@ export class NodeMemory implements Memory {
     }
     // Without this flag, V8 leaves the gaps in its pages.
     setFlagsFromString('--optimize-for-size');
-    if (kind === 'thorough' && HAS_LAST_RESORT)
+    if (kind === 'thorough')
       this.collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     else this.collect();
     setFlagsFromString('--no-optimize-for-size');
@@ -97,7 +95,7 @@ export class NodeMemory implements Memory {
    *  small node. Only a thorough collection shrinks it, which is quick while there is no data. */
   fitHeap(): void {
     const isTooLarge = semiSpaceBytes() > SEMI_SPACE_SHARE * this.limitBytes();
-    if (isTooLarge && HAS_LAST_RESORT) this.collectGarbage('thorough');
+    if (isTooLarge) this.collectGarbage('thorough');
     this.limitHeap();
   }
 

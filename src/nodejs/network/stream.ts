@@ -114,7 +114,7 @@ export class NodeStream implements Stream {
     if (!this.isOver) this.enter(this.dial === null ? 'open' : opening);
     const isCurrent = this.use(sockets);
     socket.on(socket === tcp ? 'connect' : 'secureConnect', () => isCurrent() && this.onConnect());
-    socket.on('data', (chunk) => this.onData(chunk));
+    socket.on('data', (chunk: Buffer) => this.onData(chunk));
     const end = () => isCurrent() && this.onEnd();
     socket.on('end', () => (this.closes === null ? end() : this.closes(end)));
     for (const layer of new Set([socket, tcp])) layer.on('drain', () => this.onDrain());

@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs';
-import { type AddressInfo, Socket, type SocketConstructorOpts } from 'node:net';
+import { type AddressInfo, Socket } from 'node:net';
 import { CIPHERTEXT, readInto } from '../network/shared-reads.ts';
 import { realTimers } from '../time/real-timers.ts';
 import type { JsStream, JsStreamCallbacks, JsStreamClass, Request } from './js-stream.ts';
@@ -42,7 +42,7 @@ export class Bridge {
   constructor(tcp: Socket, JsStream: JsStreamClass) {
     const handle = Object.assign(new JsStream(), this.callbacks(), addressesOf(tcp));
     const options = { handle, allowHalfOpen: tcp.allowHalfOpen, manualStart: true };
-    const socket = new Socket(options as SocketConstructorOpts);
+    const socket = new Socket(options as object);
     this.socket = socket;
     this.tcp = tcp;
     this.handle = handle;

@@ -3,8 +3,8 @@ import { createSecureContext, TLSSocket } from 'node:tls';
 
 /*
  * All that bridge.ts uses of Node.js's private API. `JSStream` is the native handle under a TLS socket
- * whose transport is written in JavaScript. It is the same in Node.js 20 to 26, and
- * test/real/server/node-versions.test.ts tries each of them.
+ * whose transport is written in JavaScript. test/nodejs/tls/bridge.test.ts shows whether a version
+ * of Node.js still has it.
  */
 
 /** A write or a shutdown that TLS has begun. */

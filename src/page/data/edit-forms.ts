@@ -15,14 +15,7 @@ export interface Field {
 }
 
 type Verb =
-  | 'Save'
-  | 'Overwrite'
-  | 'Create again'
-  | 'Add'
-  | 'Rename'
-  | 'Delete'
-  | 'Acknowledge'
-  | 'Retry';
+  'Save' | 'Overwrite' | 'Create again' | 'Add' | 'Rename' | 'Delete' | 'Acknowledge' | 'Retry';
 
 /** Why an edit wasn't saved, and how the visitor can go on. */
 export interface Failure {

@@ -18,13 +18,7 @@ export interface Argument {
 }
 
 export type ArgumentType =
-  | 'key'
-  | 'string'
-  | 'integer'
-  | 'pattern'
-  | 'pure-token'
-  | 'oneof'
-  | 'block';
+  'key' | 'string' | 'integer' | 'pattern' | 'pure-token' | 'oneof' | 'block';
 
 const KEYS = words('key key1 key2 newkey source destination');
 const INTEGERS = words(

@@ -27,7 +27,7 @@ export function splitInline(line: Uint8Array): Uint8Array[] | null {
   // The line's length is enough for the output, because unescaping never makes a text longer.
   const out = new Uint8Array(line.length);
   let length = 0;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     while (at < line.length && isSpace(line[at]!)) at++;
     if (at === line.length) return args;
     const start = length;
@@ -81,7 +81,7 @@ function doubleQuoted(
   start: number,
 ): Unquoted | null {
   let to = start;
-  for (let at = from; at < line.length; ) {
+  for (let at = from; at < line.length;) {
     const char = line[at]!;
     if (char === DOUBLE_QUOTE) return { at: at + 1, written: to - start };
     if (char !== BACKSLASH || at + 1 === line.length) {

@@ -201,7 +201,7 @@ export class Sender {
   private sendPiece(flow: Outflow, length: number): void {
     const { flight, frames } = this;
     frames.head(Frame.Data, flow.link, length);
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       const bytes = flow.backlog.at(0);
       const to = Math.min(bytes.length, flow.offset + left);
       frames.data(bytes, flow.offset, to);

@@ -263,7 +263,7 @@ export function entriesRead(
 /** Sends as many messages as the entries need, and as the follower's window takes. */
 function sendInChunks(leader: Leader, progress: Progress, entries: readonly Entry[]): void {
   const { appendEntriesBytesMax, inflightBytesMax } = leader.state.limits;
-  for (let to = 0; to < entries.length && progress.hasRoom(inflightBytesMax); ) {
+  for (let to = 0; to < entries.length && progress.hasRoom(inflightBytesMax);) {
     const from = to;
     let bytes = 0;
     do bytes += entries[to++]!.record.length;

@@ -43,7 +43,7 @@ export class PromisedMessages {
   }
 
   private release(): void {
-    for (let head = this.held.peek(); head !== undefined && head.after <= this.durable; ) {
+    for (let head = this.held.peek(); head !== undefined && head.after <= this.durable;) {
       for (const message of head.messages) this.send(message, head.sinceMs);
       this.held.shift();
       head = this.held.peek();

@@ -1,5 +1,4 @@
 import type { AddressInfo } from 'node:net';
-import { settlable } from '../../base/settlable.ts';
 import { isLoopback } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import type { InheritedSocket } from '../../nodejs/network/inherited-sockets.ts';
@@ -107,7 +106,7 @@ export class GatewayListeners {
         throw new ListenError(error.code ?? error.message);
       });
     }
-    const listening = settlable<string | null>();
+    const listening = Promise.withResolvers<string | null>();
     const listener = this.tcp.listen(listen, accept, listening.resolve);
     const code = await listening.promise;
     if (code !== null) throw new ListenError(code);

@@ -1,6 +1,5 @@
 import { createServer, type Server, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import { settlable } from '../../base/settlable.ts';
 import { NodeListener } from '../../nodejs/network/listener.ts';
 import { SharedLookup } from '../../nodejs/network/lookup.ts';
 import type { Credentials } from '../../nodejs/tls/credentials.ts';
@@ -61,7 +60,7 @@ export async function serveHttp(
     for (const server of servers) server.closeAllConnections();
     routes.close();
   };
-  const listening = settlable<string | null>();
+  const listening = Promise.withResolvers<string | null>();
   const listener = new NodeListener(address, new SharedLookup(), make, listening.resolve);
   const error = await listening.promise;
   if (error === null) return { address: listener.address, close };

@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { settlable } from '../../base/settlable.ts';
 import { type NodeOwner, runNode } from '../run-node.ts';
 import type { ServeSettings } from '../serve-contract.ts';
 import { type StartedServer, startServer } from '../start-server.ts';
@@ -16,7 +15,7 @@ export async function joinOnce(
   serve: ServeSettings,
   stops: NodeOwner<unknown>['stops'],
 ): Promise<boolean> {
-  const joined = settlable<string>();
+  const joined = Promise.withResolvers<string>();
   let hasVote = false;
   const awaitVote = async (server: StartedServer) => {
     while (server.whyNotVoting() !== null) await pause(LOOK_MS, undefined, { ref: false });

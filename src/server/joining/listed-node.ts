@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import { NodeStatus } from '../../client/nodes/node-status.ts';
 import { usageError } from '../../nodejs/exit.ts';
@@ -72,12 +71,12 @@ async function runFirstStart(
   serve: ServeSettings,
   owner: Owner,
 ): Promise<boolean | readonly string[]> {
-  const refused = settlable();
+  const refused = Promise.withResolvers<void>();
   const log: Log = (line) => {
     if (line.event === 'peer-refused' && line.fields['code'] === 'OTHER_MEMBERS') refused.resolve();
     serve.log(line);
   };
-  const started = settlable<StartedServer>();
+  const started = Promise.withResolvers<StartedServer>();
   const found = Promise.all([started.promise, refused.promise]).then(([server]) => {
     return findCluster(server, serve);
   });

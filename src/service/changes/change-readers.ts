@@ -85,7 +85,7 @@ export class ChangeReaders {
     const bytesMax = FEED_BYTES_PER_TURN + FEED_PACE * this.follow();
     if (nowMs >= this.earliestMs) this.wakeExpired(nowMs);
     this.catchUp(bytesMax);
-    for (let bytes = 0; bytes < bytesMax && this.ready.length > 0; ) {
+    for (let bytes = 0; bytes < bytesMax && this.ready.length > 0;) {
       const wait = this.ready.shift()!;
       if (!wait.connection.proceed(nowMs)) this.add(wait);
       bytes += wait.lastBytes;

@@ -10,13 +10,7 @@ import { asAnnounced, asToldTo } from '../members/client-addresses.ts';
 type Counters = 'fences' | 'outages' | 'stats';
 /** The parts of the node whose stats INFO shows. */
 type Counted =
-  | Counters
-  | 'connections'
-  | 'gateways'
-  | 'runId'
-  | 'sentinel'
-  | 'subscriptions'
-  | 'waiting';
+  Counters | 'connections' | 'gateways' | 'runId' | 'sentinel' | 'subscriptions' | 'waiting';
 /** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
 

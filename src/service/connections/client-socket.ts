@@ -1,13 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { bytesOf } from '../../base/bytes/bytes.ts';
-import type { Term } from '../../base/log/ids.ts';
 import { error, type Reply } from '../../base/replies/reply.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
-import {
-  EXAMINED_BYTES_MAX,
-  type Keys,
-  keysWrittenBy,
-} from '../../protocol/commands/written-keys.ts';
 import {
   type ErrorReply,
   TOO_MANY_CLIENTS,
@@ -16,8 +10,6 @@ import {
 } from '../../protocol/errors.ts';
 import { EXPELLED } from '../../protocol/gateway.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
-import { requestLimits } from '../../protocol/resp/request-parser.ts';
-import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 import type { SocketControl } from '../caller/client.ts';
 import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
@@ -31,12 +23,10 @@ import { hasTooMuchInput, mustPauseBlocked } from './memory/blocked-input.ts';
 import { MemoryCharge } from './memory/memory-charge.ts';
 import type { NodeServices } from './node-services.ts';
 import { isDismissed } from './places/dismissal.ts';
+import { RemainingCommands } from './remaining-commands.ts';
 
 /** In the budget of a turn, this many arguments cost as much as one more command. */
 const ARGUMENTS_PER_COMMAND = 16;
-
-/** A follower can't see later writes at other nodes, so its orphans run only for this long. */
-const ORPHAN_AT_FOLLOWER_MS = 1000;
 
 const EXPELLED_LINE = bytesOf(`-${EXPELLED}\r\n`);
 
@@ -70,8 +60,7 @@ const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
  *
  * The commands that have arrived from a client that has closed still run. If its connection breaks first,
  * the socket is *orphaned*: it keeps its place and its memory, and drops the replies. The remaining
- * commands are dropped after a blocked one, and those of an orphan also if the cluster fails it, or a later
- * write overtakes it (requests/closed-clients.ts).
+ * commands are dropped after a blocked one, or if they are too late (remaining-commands.ts).
  */
 export class ClientSocket implements StreamHandlers, SocketControl {
   readonly charge: MemoryCharge;
@@ -82,6 +71,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private readonly stream: Stream;
   private readonly input: ClientInput;
   private readonly late: LateInput;
+  private readonly remaining: RemainingCommands;
   /** Only `enter` changes it. */
   private state: State = 'open';
   private awaited: Deferred | null = null;
@@ -94,8 +84,6 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private hasJob = false;
   /** Whether the client's gateway must be told not to replace the connection. */
   private isExpelled = false;
-  /** When the socket was orphaned; null if it wasn't. */
-  private orphaned: { readonly term: Term; readonly atMs: number } | null = null;
   /** Gets all events after `handOver`, which closes this socket. */
   private successor: Successor | null = null;
 
@@ -105,6 +93,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     this.node = node;
     this.stream = stream;
     this.input = new ClientInput(stream, node.limits, connection.requester.window);
+    this.remaining = new RemainingCommands(connection, node, this.input);
     this.late = new LateInput(node.outages, connection.requester);
   }
 
@@ -140,8 +129,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       return;
     }
     this.input.end();
-    if (this.state === 'open' && this.isProgram && this.hasCommandsLeft)
-      this.node.router.closedClients.add(this.connection.requester, () => this.keysLeft());
+    if (this.state === 'open' && this.isProgram) this.remaining.watch();
     this.node.turns.readClock();
     this.late.read(0);
     if (this.awaited?.endInput === undefined) this.endWait();
@@ -164,7 +152,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   onClose(): void {
     this.successor?.onClose('reset');
     if (this.outlivesReset) {
-      this.orphaned = { term: this.node.view.term, atMs: this.node.turns.readClock() };
+      this.remaining.orphan(this.node.turns.readClock());
       this.flushLater();
       this.onEnd();
     } else this.close();
@@ -174,7 +162,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if (this.isClosed) return;
     this.enter('closed');
     this.connection.output.discard();
-    this.node.router.closedClients.delete(this.connection.requester);
+    this.remaining.unwatch();
     this.late.read(0);
     this.node.clients.closed(this.connection);
   }
@@ -185,7 +173,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { awaited, connection } = this;
     if (this.state !== 'open' || !this.isProgram || !connection.subscribed.isEmpty) return false;
     if (this.isOutputFull || (awaited?.isBlocking === true && !awaited.isFirstTry)) return false;
-    return this.hasCommandsLeft;
+    return this.remaining.exist;
   }
 
   /** Gateways, members and DKVS's own clients reset a connection to cancel its commands. */
@@ -195,33 +183,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   }
 
   get isOrphaned(): boolean {
-    return this.orphaned !== null;
-  }
-
-  /** Whether an orphan's writes could undo newer ones. After an election, the client may have continued
-   *  at a different node. */
-  private get isTooLate(): boolean {
-    const { connection, node, orphaned } = this;
-    if (orphaned === null) return false;
-    if (
-      orphaned.term !== node.view.term ||
-      node.router.closedClients.isOvertaken(connection.requester)
-    )
-      return true;
-    return node.view.role !== 'leader' && node.now() > orphaned.atMs + ORPHAN_AT_FOLLOWER_MS;
-  }
-
-  private get hasCommandsLeft(): boolean {
-    return this.unparsedBytes > 0 || this.connection.dispatcher.next.exists;
-  }
-
-  /** The keys of the writes that haven't started. */
-  private keysLeft(): Keys {
-    const { next } = this.connection.dispatcher;
-    const rest = this.unparsedBytes + next.bytes > EXAMINED_BYTES_MAX ? null : this.input.peek();
-    if (rest === null) return 'all';
-    const input = next.exists ? [encodeRequest(next.args), ...rest] : rest;
-    return keysWrittenBy(input, requestLimits(this.node.limits));
+    return this.remaining.areOrphaned;
   }
 
   // Gateways.
@@ -288,7 +250,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { input, node } = this;
     const { activity, dispatcher, transaction } = this.connection;
     const { budget } = node.turns;
-    if (this.isTooLate) this.finish();
+    if (this.remaining.areTooLate) this.finish();
     while (this.state === 'open' && !this.isFull && !this.isBlocked) {
       if (!budget.spend(1)) {
         this.waitForTurn();
@@ -469,6 +431,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
    *  connection, and the input that the node hasn't read would be lost. */
   private get mayBeScript(): boolean {
     const { connection, node } = this;
+    if (this.awaited?.isBlocking === true) return false;
     const hasRoom = connection.activity.inputBytes < node.limits.clientPipelineBytesMax;
     return hasRoom && this.isProgram && connection.permissions !== null;
   }

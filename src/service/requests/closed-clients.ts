@@ -6,8 +6,8 @@ import type { Requester } from './request.ts';
 const WATCHED_MAX = 256;
 
 /**
- * The clients that have closed before all their commands have started. Such a client is *overtaken* once a
- * client that is still there writes one of its keys. Its remaining writes could then undo a newer one.
+ * The clients that have closed before all their commands have started. Such a client is *overtaken* once
+ * a client that is still there writes one of its keys. Its remaining writes could then undo a newer one.
  */
 export class ClosedClients {
   /** Null for a client that is overtaken. */

@@ -51,7 +51,7 @@ function* backup(operator: Operator): ClientScenario {
   if (begun.kind !== 'array') return;
   const [, , , , , id, , bytes] = begun.items.map(textOf);
   const chunks: Uint8Array[] = [];
-  for (let offset = 0; offset < Number(bytes); ) {
+  for (let offset = 0; offset < Number(bytes);) {
     const chunk = yield command('READ', id!, String(offset));
     if (chunk.kind !== 'bulk') return;
     chunks.push(chunk.bytes);

@@ -69,7 +69,7 @@ function* scan(
   const sinceMs = operator.nowMs;
   const keys: string[] = [];
   let hasReplaced = false;
-  for (let cursor = '0'; ; ) {
+  for (let cursor = '0'; ;) {
     const [next, page] = itemsOf(yield* operator.read('SCAN', cursor, ...options));
     cursor = textOf(next);
     for (const key of itemsOf(page)) keys.push(textOf(key));

@@ -181,7 +181,7 @@ export class Operator {
     const { observer } = this;
     const change = { args };
     observer.membersAsked(change);
-    for (let isCertain = true; ; ) {
+    for (let isCertain = true; ;) {
       const reply = yield {
         node: this.leader,
         args: ['MEMBER', ...args],

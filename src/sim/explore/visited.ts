@@ -112,7 +112,7 @@ export class Visited {
     if (spare < 0) return false;
     let i = one + HEADER;
     let j = other + HEADER;
-    for (const end = j + keyLength; j < end; ) if (records[i++] !== records[j++]) return false;
+    for (const end = j + keyLength; j < end;) if (records[i++] !== records[j++]) return false;
     for (const end = j + records[other + Field.Messages]!; j < end; i++) {
       if (records[i] === records[j]) j++;
       else if (records[i]! > records[j]! || spare-- === 0) return false;

@@ -176,7 +176,7 @@ function lastBatchAt({ bytes }: Segment): number {
   if (typeof header !== 'object') return 0;
   const salt = directorySalt(header.directoryId);
   let last = 0;
-  for (let at = SEGMENT_HEADER_BYTES; at + BATCH_HEADER_BYTES <= bytes.length; ) {
+  for (let at = SEGMENT_HEADER_BYTES; at + BATCH_HEADER_BYTES <= bytes.length;) {
     const batch = decodeBatchHeader(bytes, at, salt);
     if (typeof batch === 'string') break;
     last = at;

@@ -117,7 +117,7 @@ export function crashInode(
   const pieces: PendingWrite[] = [];
   const keep = prng.float();
   for (const { offset, bytes } of pending) {
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const to = Math.min(bytes.length, from + SECTOR_BYTES - ((offset + from) % SECTOR_BYTES));
       if (prng.chance(keep)) {
         const piece = bytes.subarray(from, to);

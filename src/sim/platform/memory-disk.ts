@@ -192,7 +192,7 @@ interface Piece {
 
 function piecesOf(offset: number, length: number): Piece[] {
   const pieces: Piece[] = [];
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const from = (offset + at) % PAGE_BYTES;
     const to = Math.min(PAGE_BYTES, from + length - at);
     pieces.push({ page: Math.floor((offset + at) / PAGE_BYTES), from, to, at });

@@ -79,7 +79,7 @@ export class Scheduler {
 
   /** Runs all events up to and including `untilMs`, and moves the time there. */
   run(untilMs: number): void {
-    for (let event = this.next(); event !== undefined && event.atMs <= untilMs; ) {
+    for (let event = this.next(); event !== undefined && event.atMs <= untilMs;) {
       this.fire(event);
       event = this.next();
     }

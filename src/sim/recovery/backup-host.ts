@@ -134,7 +134,7 @@ export class BackupHost {
   private async runUntil(isDone: () => boolean, what: string): Promise<void> {
     const { scheduler } = this.world;
     const untilMs = scheduler.nowMs + TASK_MS;
-    for (let reachedMs = scheduler.nowMs; reachedMs < untilMs; ) {
+    for (let reachedMs = scheduler.nowMs; reachedMs < untilMs;) {
       for (let step = 0; step < PROMISE_STEPS; step++) await null;
       this.hasRun = false;
       if (this.errors.length > 0) throw this.errors[0];

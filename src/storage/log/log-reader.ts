@@ -170,7 +170,7 @@ class Reading implements RecordVisitor {
 
   private takeBatches(bytes: Uint8Array): void {
     this.chunk = bytes;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const taken = this.takeBatch(at);
       if (typeof taken === 'string') {
         this.corrupt(taken);

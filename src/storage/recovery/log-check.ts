@@ -83,7 +83,7 @@ export class LogCheck {
     between: Between,
     done: (corruption: Corruption | null) => void,
   ): void {
-    for (let bytes = 0; bytes < CHUNK_BYTES; ) {
+    for (let bytes = 0; bytes < CHUNK_BYTES;) {
       const step = steps.next();
       if (step.done === true) {
         done(isCorruption(step.value) ? step.value : null);

@@ -71,7 +71,7 @@ export function* recover(disk: Disk, options: RecoverOptions): Loading<Recovery 
   let removed: RemovedCorruption | null = null as RemovedCorruption | null;
   let finishedInstall = false;
   let hadWrongState = false;
-  for (let corruptions = 0; ; ) {
+  for (let corruptions = 0; ;) {
     const slots = readSlots(disk);
     if (isRefusal(slots)) return slots;
     const unfit = findUnfit(disk, slots.image);

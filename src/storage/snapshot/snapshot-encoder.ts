@@ -37,7 +37,7 @@ export class SnapshotEncoder {
 
   /** Takes the next part of the encoded state. */
   write(part: Uint8Array): void {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const from = BLOCK_HEADER_BYTES + this.length;
       const taken = part.subarray(at, at + this.block.length - from);
       this.block.set(taken, from);

@@ -94,13 +94,7 @@ export function encodeSnapshotHeader(meta: SnapshotMeta, blockBytes: number): Ui
 
 /** Why a header was rejected. `short`: more bytes are needed. */
 export type SnapshotHeaderDefect =
-  | 'short'
-  | 'magic'
-  | 'version'
-  | 'length'
-  | 'checksum'
-  | 'number'
-  | 'fields';
+  'short' | 'magic' | 'version' | 'length' | 'checksum' | 'number' | 'fields';
 
 /** Decodes the header that begins at `at`. */
 export function decodeSnapshotHeader(

@@ -75,7 +75,7 @@ describe('an archive under faults', { skip: slow }, () => {
       const keepMs = seed % 2 === 0 ? 4000 : Number.POSITIVE_INFINITY;
       await world.write(world.scheduler.random.below(40));
       world.follow(keepMs);
-      for (const faults = faultsOf(world, keepMs); faults.length > 0; ) {
+      for (const faults = faultsOf(world, keepMs); faults.length > 0;) {
         await world.write(8);
         assert.ifError(world.error);
         await faults.splice(world.scheduler.random.below(faults.length), 1)[0]!();

@@ -116,7 +116,7 @@ export class FollowedWorld extends World {
   /** Like `reaches`, but lets promises settle between the events. */
   async pass(ms: number, isDone = () => false): Promise<boolean> {
     const { scheduler } = this;
-    for (const untilMs = scheduler.nowMs + ms; scheduler.nowMs < untilMs && !isDone(); ) {
+    for (const untilMs = scheduler.nowMs + ms; scheduler.nowMs < untilMs && !isDone();) {
       scheduler.run(Math.min(untilMs, scheduler.nextMs + 0.2));
       await new Promise((resolve) => process.nextTick(resolve));
     }

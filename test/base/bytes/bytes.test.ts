@@ -22,8 +22,8 @@ const field = fc.oneof(
   }),
 );
 
-test('reads the fields that were written, and clears ok if bytes are missing', () => {
-  fc.assert(
+test('reads the fields that were written, and clears ok if bytes are missing', async () => {
+  await fc.assert(
     fc.property(fc.array(field, { maxLength: 12 }), (fields) => {
       const out = new ByteWriter(1);
       for (const one of fields) {

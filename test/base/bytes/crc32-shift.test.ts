@@ -8,8 +8,8 @@ const crcOf = (bytes: Uint8Array, seed = 0) => portableNative.crc32(bytes, 0, by
 const bytes = fc.uint8Array({ maxLength: 400 });
 const seed = fc.integer({ min: 0, max: 0xffffffff });
 
-test('combines the checksums of two parts', () => {
-  fc.assert(
+test('combines the checksums of two parts', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, seed, (first, second, start) => {
       const before = crcOf(first, start);
       const shifted = crc32Shifted(before, crc32Shift(second.length));

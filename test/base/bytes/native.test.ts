@@ -15,8 +15,8 @@ test('CRC-32 gives the published check value', () => {
   }
 });
 
-test('both versions of CRC-32 agree on every range and seed', () => {
-  fc.assert(
+test('both versions of CRC-32 agree on every range and seed', async () => {
+  await fc.assert(
     fc.property(bytes, seed, fc.nat(1200), fc.nat(1200), (all, start, a, b) => {
       const from = Math.min(a, b, all.length);
       const to = Math.min(Math.max(a, b), all.length);
@@ -26,8 +26,8 @@ test('both versions of CRC-32 agree on every range and seed', () => {
   );
 });
 
-test('CRC-32 can be computed in chunks', () => {
-  fc.assert(
+test('CRC-32 can be computed in chunks', async () => {
+  await fc.assert(
     fc.property(bytes, fc.nat(1200), (all, at) => {
       const middle = Math.min(at, all.length);
       const first = nodeNative.crc32(all, 0, middle, 0);
@@ -37,8 +37,8 @@ test('CRC-32 can be computed in chunks', () => {
   );
 });
 
-test('both versions of the byte string functions agree', () => {
-  fc.assert(
+test('both versions of the byte string functions agree', async () => {
+  await fc.assert(
     fc.property(bytes, fc.nat(20), (all, from) => {
       const start = Math.min(from, all.length);
       const text = portableNative.byteString(all, start, all.length);

@@ -28,8 +28,8 @@ describe('SHA-256', () => {
     }
   });
 
-  it('agrees with OpenSSL on anything', () => {
-    fc.assert(
+  it('agrees with OpenSSL on anything', async () => {
+    await fc.assert(
       fc.property(anyBytes, (bytes) => {
         assert.equal(hex(sha256(bytes)), createHash('sha256').update(bytes).digest('hex'));
       }),
@@ -51,8 +51,8 @@ describe('HMAC-SHA-256', () => {
     );
   });
 
-  it('agrees with OpenSSL on anything', () => {
-    fc.assert(
+  it('agrees with OpenSSL on anything', async () => {
+    await fc.assert(
       fc.property(anyBytes, anyBytes, (key, message) => {
         const theirs = createHmac('sha256', key).update(message).digest('hex');
         assert.equal(hex(hmacSha256(key, message)), theirs);
@@ -61,8 +61,8 @@ describe('HMAC-SHA-256', () => {
   });
 });
 
-it('compares in constant time', () => {
-  fc.assert(
+it('compares in constant time', async () => {
+  await fc.assert(
     fc.property(anyBytes, anyBytes, (a, b) => {
       assert.equal(equalInConstantTime(a, a.slice()), true);
       assert.equal(equalInConstantTime(a, b), hex(a) === hex(b));

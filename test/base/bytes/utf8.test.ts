@@ -7,14 +7,14 @@ import { fc } from '../../properties.ts';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-test('encodes as TextEncoder does, halves of pairs included', () => {
+test('encodes as TextEncoder does, halves of pairs included', async () => {
   // Any sequence of UTF-16 code units, with many surrogates.
   const unit = fc.oneof(
     fc.integer({ min: 0, max: 0xffff }),
     fc.integer({ min: 0xd800, max: 0xdfff }),
     fc.constantFrom(0, 0x7f, 0x80, 0x7ff, 0x800, 0xd7ff, 0xe000, 0xfeff, 0xffff),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(unit), (units) => {
       const text = String.fromCharCode(...units);
       assert.deepEqual(utf8Encode(text), encoder.encode(text));
@@ -23,18 +23,18 @@ test('encodes as TextEncoder does, halves of pairs included', () => {
   );
 });
 
-test('decodes any bytes as TextDecoder does', { skip: slow }, () => {
+test('decodes any bytes as TextDecoder does', { skip: slow }, async () => {
   const lead = fc.constantFrom(0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5, 0xff);
   const next = fc.constantFrom(0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc0);
   const bytes = fc.array(fc.oneof(lead, next, next, fc.integer({ min: 0, max: 255 })));
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (list) => {
       const broken = Uint8Array.from(list);
       assert.equal(utf8Decode(broken), decoder.decode(broken));
     }),
     { numRuns: 3000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (s) => assert.equal(utf8Decode(utf8Encode(s)), s)),
   );
 });

@@ -19,8 +19,8 @@ function sample(payload = Uint8Array.of(1, 2, 3)): Entry {
   return sealEntry(unsealedRecord(payload), EntryType.Command, term(7), index(9));
 }
 
-test('decodes the entry that was encoded', () => {
-  fc.assert(
+test('decodes the entry that was encoded', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 300 }),
       fc.constantFrom(...Object.values(EntryType)),
@@ -88,8 +88,8 @@ test('rejects a record that is too long by its header alone', () => {
   assert.ok(decodeEntry(record, 0, record.length, record.length) instanceof Entry);
 });
 
-test('never throws, whatever the bytes', () => {
-  fc.assert(
+test('never throws, whatever the bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       decodeEntry(bytes, 0, bytes.length, MAX);
     }),

@@ -58,18 +58,18 @@ test('has the range of an 80-bit float', () => {
   assert.equal(sum(`0.${'0'.repeat(5000)}1e5000`, '1'), '1.1');
 });
 
-test('agrees with numbers where they are exact', () => {
+test('agrees with numbers where they are exact', async () => {
   const quarters = fc.integer({ min: -4_000_000, max: 4_000_000 }).map((n) => n / 4);
-  fc.assert(
+  await fc.assert(
     fc.property(quarters, quarters, (a, b) => {
       assert.equal(sum(String(a), String(b)), String(a + b));
     }),
   );
 });
 
-test('reads its own output', () => {
+test('reads its own output', async () => {
   const text = fc
     .tuple(fc.bigInt({ min: -(10n ** 30n), max: 10n ** 30n }), fc.nat({ max: 17 }))
     .map(([units, scale]) => formatDecimal({ units, scale }));
-  fc.assert(fc.property(text, (text) => assert.equal(sum(text, '0'), text)));
+  await fc.assert(fc.property(text, (text) => assert.equal(sum(text, '0'), text)));
 });

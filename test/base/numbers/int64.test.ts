@@ -20,8 +20,8 @@ const wide = fc.oneof(
 const int64 = wide.map((value) => parseInt64(String(value))!);
 const fits = (value: bigint) => value >= INT64_MIN && value <= INT64_MAX;
 
-test('reads what formatInt64 writes, as a number where that is exact', () => {
-  fc.assert(
+test('reads what formatInt64 writes, as a number where that is exact', async () => {
+  await fc.assert(
     fc.property(wide, (value) => {
       const read = parseInt64(String(value));
       assert.equal(BigInt(read!), value);
@@ -54,12 +54,12 @@ test('reads only canonical decimal integers of 64 bits', () => {
   }
 });
 
-test('rejects any text that formatInt64 would not write', () => {
+test('rejects any text that formatInt64 would not write', async () => {
   const texts = fc.oneof(
     fc.string({ unit: fc.constantFrom(...'+-0129 .e'), maxLength: 22 }),
     fc.string(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const value = parseInt64(text);
       if (value !== null) assert.equal(formatInt64(value), text);
@@ -67,8 +67,8 @@ test('rejects any text that formatInt64 would not write', () => {
   );
 });
 
-test('sums and negations are exact, or null beyond 64 bits', () => {
-  fc.assert(
+test('sums and negations are exact, or null beyond 64 bits', async () => {
+  await fc.assert(
     fc.property(int64, int64, (a, b) => {
       const sum = BigInt(a) + BigInt(b);
       assert.equal(addInt64(a, b), fits(sum) ? parseInt64(String(sum)) : null);
@@ -82,8 +82,8 @@ test('sums and negations are exact, or null beyond 64 bits', () => {
   assert.ok(Object.is(addInt64(-5, 5), 0));
 });
 
-test('encodes as a DataView does', () => {
-  fc.assert(
+test('encodes as a DataView does', async () => {
+  await fc.assert(
     fc.property(int64, (value) => {
       const bytes = new Uint8Array(10);
       writeInt64(bytes, 1, value);

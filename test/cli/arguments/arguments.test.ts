@@ -92,8 +92,8 @@ describe('a word that looks like a flag', () => {
     it(`dkvs ${line}`, async () => assert.equal(await read(line), expected));
   }
 
-  it('is always data after --', () => {
-    fc.assert(
+  it('is always data after --', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string()), (data) => {
         const { flags, positionals } = parseArguments(['--', ...data], commonOptions, 'key value');
         assert.deepEqual([flags.size, positionals], [0, data]);

@@ -39,7 +39,7 @@ class Pipe {
   read(): string {
     const chunk = Buffer.alloc(1 << 20);
     try {
-      for (let n = 1; n > 0; ) {
+      for (let n = 1; n > 0;) {
         n = fs.readSync(this.reader, chunk);
         this.text += chunk.toString('latin1', 0, n);
       }

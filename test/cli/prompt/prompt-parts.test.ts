@@ -47,8 +47,8 @@ describe('a typed line', () => {
     assert.equal(continued('SET a "b', 'c"'), 'SET a "b\nc"');
   });
 
-  it('is split into words as the server would, and words can be quoted back', () => {
-    fc.assert(
+  it('is split into words as the server would, and words can be quoted back', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 12 }), { minLength: 1 }), (words) => {
         const line = words.map(typedWord).join(' ');
         assert.equal(missingOf(line), 'nothing');

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { settlable } from '../../../src/base/settlable.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from '../database/one-node.ts';
 import { worlds } from '../test-world.ts';
@@ -76,7 +75,7 @@ describe('the release of a lock', () => {
 
   it('makes a transaction of withLock fail that is still running', { skip: slow }, async () => {
     const db: Untyped = node.connect();
-    const go = settlable<void>();
+    const go = Promise.withResolvers<void>();
     let late: Promise<unknown>[] = [];
     await db.withLock('late:lock', async () => {
       await db.get('late:other');
@@ -93,7 +92,11 @@ describe('the release of a lock', () => {
   it("neither waits for an unrelated transaction's function, nor makes it fail", async () => {
     const world = await start();
     const db = untyped(world);
-    const [holds, leave, go] = [settlable<void>(), settlable<void>(), settlable<void>()];
+    const [holds, leave, go] = [
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+    ];
     const locked = db.withLock('a', () => [holds.resolve(), leave.promise][1]);
     const lock = await db.lock('b');
     await holds.promise;

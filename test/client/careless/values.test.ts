@@ -128,11 +128,11 @@ describe("a value that wouldn't be read back", () => {
     };
     const parameters = { numRuns: amount(100, 600) };
     await fc.assert(
-      fc.asyncProperty(anything, (value) => check(map, value)),
+      fc.property(anything, (value) => check(map, value)),
       parameters,
     );
     await fc.assert(
-      fc.asyncProperty(text, (value) => check(db, value)),
+      fc.property(text, (value) => check(db, value)),
       parameters,
     );
     assert.deepEqual([...outcomes].sort(), ['USAGE', 'stored']);

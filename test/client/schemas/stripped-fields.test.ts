@@ -118,7 +118,7 @@ describe('stripped fields end up where they would without a schema', () => {
         parse: (text: string) => parsed(schema as Schema<Item>, text, 'k'),
       };
       let [carried, restored, refused] = [0, 0, 0];
-      const property = fc.asyncProperty(items(2), programs, async (old, program) => {
+      const property = fc.property(items(2), programs, async (old, program) => {
         const change: Edit = (item) =>
           program.reduce((one, [path, edit]) => editAt(one, path, EDITS[edit]), item);
         const json = JSON.stringify(old);

@@ -161,12 +161,12 @@ describe('a full history', () => {
     assert.equal(read(history, 1, 2), 'abj 3');
   });
 
-  it('agrees with a list, whatever the sizes', { skip: slow }, () => {
+  it('agrees with a list, whatever the sizes', { skip: slow }, async () => {
     const entries = fc.array(
       fc.array(fc.record({ length: fc.nat(90_000), isUndone: fc.boolean() }), { maxLength: 5 }),
       { maxLength: 40 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(entries, fc.nat(50), fc.integer({ min: 1, max: 4 }), (list, from, countMax) => {
         const max = 400_000;
         const history = new History(max);

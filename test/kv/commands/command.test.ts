@@ -18,8 +18,8 @@ import { anyCommand, bytes, setCommand } from '../commands.ts';
 
 const payload = (command: Command) => encodeCommand(command).subarray(ENTRY_HEADER_BYTES);
 
-test('every command is decoded as it was encoded', { skip: slow }, () => {
-  fc.assert(
+test('every command is decoded as it was encoded', { skip: slow }, async () => {
+  await fc.assert(
     fc.property(anyCommand, (command) => {
       const record = encodeCommand(command);
       assert.deepEqual(decodeCommand(record, ENTRY_HEADER_BYTES), command);
@@ -34,14 +34,14 @@ test('encoding leaves room for the entry header', () => {
   assert.deepEqual(record.subarray(0, ENTRY_HEADER_BYTES), new Uint8Array(ENTRY_HEADER_BYTES));
 });
 
-test('any bytes are rejected, or are encoded to the same bytes again', () => {
+test('any bytes are rejected, or are encoded to the same bytes again', async () => {
   const version = fc.constantFrom(1, 1, 1, 0, 3, 5, 255);
   const operation = fc.integer({ min: 0, max: 60 });
   const field = fc.constantFrom(0, 0, 0, 1, 1, 2, 3, 4, 5, 255);
   const raw = fc
     .tuple(version, operation, fc.array(field, { maxLength: 24 }))
     .map(([v, o, rest]) => Uint8Array.of(v, o, ...rest));
-  fc.assert(
+  await fc.assert(
     fc.property(raw, (raw) => {
       const command = decodeCommand(raw);
       if (typeof command === 'string') return;
@@ -60,8 +60,8 @@ const isOpen = (command: Command): boolean => {
   return Object.values(definitionOf(command).encoding.fields!).at(-1) === 'rest';
 };
 
-test('a truncated command is malformed, or its last field is shorter', () => {
-  fc.assert(
+test('a truncated command is malformed, or its last field is shorter', async () => {
+  await fc.assert(
     fc.property(anyCommand, (command) => {
       const whole = payload(command);
       for (let length = 2; length < whole.length; length++) {
@@ -76,8 +76,8 @@ test('a truncated command is malformed, or its last field is shorter', () => {
   );
 });
 
-test('a command with extra bytes is malformed, or its last field is longer', () => {
-  fc.assert(
+test('a command with extra bytes is malformed, or its last field is longer', async () => {
+  await fc.assert(
     fc.property(anyCommand, fc.uint8Array({ minLength: 1, maxLength: 9 }), (command, more) => {
       const longer = Uint8Array.of(...payload(command), ...more);
       const decoded = decodeCommand(longer);

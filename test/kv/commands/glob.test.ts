@@ -63,10 +63,10 @@ function backtrack(pattern: string, text: string): boolean {
   return fits && backtrack(pattern.slice(1), text.slice(1));
 }
 
-test('matching agrees with a backtracking implementation', () => {
+test('matching agrees with a backtracking implementation', async () => {
   const pattern = fc.string({ unit: fc.constantFrom('*', '?', 'a', 'b'), maxLength: 7 });
   const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, text, (pattern, text) => {
       assert.equal(matches(pattern, text), backtrack(pattern, text));
     }),

@@ -99,11 +99,11 @@ test('SCAN visits at most COUNT keys per call, matching or not, and never more t
 
 test('SCAN returns a remaining key exactly once while others are created and deleted', {
   skip: slow,
-}, () => {
+}, async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom('SET', 'DEL', 'RENAME'), fc.nat({ max: 29 })), {
     maxLength: 100,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (steps, count) => {
       const kv = new TestMachine();
       for (let i = 0; i < 30; i++) kv.run(`SET ${i % 3 === 0 ? 'stays' : 'goes'}:${i} v`);

@@ -94,7 +94,7 @@ for (const [kind, page] of Object.entries(PAGES)) {
     it('returns a key once if each page is read by the transaction that replaces it', () => {
       const kv = withKeys();
       const found: string[] = [];
-      for (let cursor = '0'; found.length === 0 || cursor !== '0'; ) {
+      for (let cursor = '0'; found.length === 0 || cursor !== '0';) {
         const words = inTransaction([['DEL', 'k'], ['SET', 'k', '2'], page(cursor)]);
         const [, , [next, keys]] = plain(kv.runWords(words)) as [1, 'OK', [string, string[]]];
         found.push(...keys);

@@ -17,7 +17,7 @@ function withKeys(keys: readonly string[], level = 10, isPostponed = false): Tes
 
 function pagesOf(kv: TestMachine, options: string, each = (_: string) => {}): string[][] {
   const pages: string[][] = [];
-  for (let cursor = '0'; pages.length === 0 || cursor !== '0'; ) {
+  for (let cursor = '0'; pages.length === 0 || cursor !== '0';) {
     const [next, keys] = pageOf(kv, `SCAN ${cursor} ${options}`);
     assert.ok(pages.push(keys) < 100, 'a scan ends');
     keys.forEach(each);

@@ -53,7 +53,7 @@ const { reply: replies } = fc.letrec<{ reply: Reply }>((tie) => ({
   ),
 }));
 
-it('no kind of reply is longer than its computed size, packed or not', { skip: slow }, () => {
+it('no kind of reply is longer than its computed size, packed or not', { skip: slow }, async () => {
   const work = new Work();
   const property = fc.property(replies, (reply) => {
     const bytes = replyBytes(reply, work);
@@ -62,5 +62,5 @@ it('no kind of reply is longer than its computed size, packed or not', { skip: s
     assert.ok(isLongerThan(pack(reply), bytes - 1, work));
     assert.ok(!isLongerThan(pack(reply), bytes, work));
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });

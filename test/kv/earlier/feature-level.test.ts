@@ -90,7 +90,7 @@ describe('a command with a time', () => {
     );
   });
 
-  it('is decoded with its time and session, for all commands', () => {
+  it('is decoded with its time and session, for all commands', async () => {
     const property = fc.property(anyCommand, fc.maxSafeNat(), fc.boolean(), (command, ms, once) => {
       const own = once ? session : null;
       const record = encodeCommand(command, undefined, 2, own);
@@ -99,7 +99,7 @@ describe('a command with a time', () => {
       assert.equal(timeOf(record, ENTRY_HEADER_BYTES), ms);
       assert.deepEqual(sessionOf(record, ENTRY_HEADER_BYTES), own);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('is malformed if it is truncated, or has unknown flags or an unsafe number', () => {

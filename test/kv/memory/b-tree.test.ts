@@ -88,9 +88,9 @@ class SortedArray {
 
 const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\x7f', '\x80', 'ÿ'), maxLength: 3 });
 
-test('a few keys behave like a sorted array', () => {
+test('a few keys behave like a sorted array', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'add', 'delete', 'has', 'from', 'move'), key);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const tree = new KeyTree();
       const model = new SortedArray();

@@ -42,7 +42,7 @@ const largeOf = (list: List) => list.stored as LargeCollection;
 /** A list of about 100 kB whose elements have these lengths by turns. */
 function listOf(lengths: readonly number[], isPrepended = false): List {
   const list = new List(new TreeContext());
-  for (let bytes = 0; bytes < 100_000; ) {
+  for (let bytes = 0; bytes < 100_000;) {
     const length = lengths[list.count % lengths.length]!;
     list.insert(isPrepended ? 0 : list.count, new Uint8Array(length));
     bytes += length;

@@ -70,8 +70,8 @@ function digestOf(content: Content): number {
   return keyspace.digest;
 }
 
-test('the digest depends on keys, values, revisions and serials, not on earlier changes', () => {
-  fc.assert(
+test('the digest depends on keys, values, revisions and serials, not on earlier changes', async () => {
+  await fc.assert(
     fc.property(content, content, (content, detour) => {
       const keyspace = new Keyspace(HASH_KEY);
       for (const [key] of content) put(keyspace, byteString(key), 'overwritten', 8);
@@ -126,8 +126,8 @@ test('keys can be read in order of creation, newest first', () => {
   assert.deepEqual(before(1), []);
 });
 
-test('a different key, value or revision changes the digest', () => {
-  fc.assert(
+test('a different key, value or revision changes the digest', async () => {
+  await fc.assert(
     fc.property(content, (content) => {
       const digest = digestOf(content);
       const [key, value, at] = content[0]!;

@@ -34,7 +34,7 @@ function machineWithAllSizes(): TestMachine {
 
 test('whatever commands run meanwhile, a walk through intact memory finds nothing', {
   skip: slow,
-}, () => {
+}, async () => {
   const fewKeys = fc.constantFrom('a', 'b', 'c', 'ab', 'abcdefgh').map(bytes);
   const fewValues = fc.constantFrom('', 'x', '7', 'v'.repeat(90), 'w'.repeat(70_000)).map(bytes);
   const command = commandOver(fewKeys, fewValues).filter((one) => {
@@ -56,7 +56,7 @@ test('whatever commands run meanwhile, a walk through intact memory finds nothin
     for (const _ of walk);
     assert.equal(findings.difference, 0);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test('a flipped bit is found in a value of any size, and is gone after the next write', {

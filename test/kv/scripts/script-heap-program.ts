@@ -28,7 +28,7 @@ machine.publications.isHeard = true;
 function firstError(reply: Reply): string | undefined {
   const bytes = pack(reply);
   if (bytes.kind !== 'packed') return reply.kind === 'error' ? reply.text : undefined;
-  for (const cursor = ReplyCursor.of(bytes); !cursor.isAtEnd; ) {
+  for (const cursor = ReplyCursor.of(bytes); !cursor.isAtEnd;) {
     cursor.next();
     const leaf = cursor.list === null && !cursor.isBulk ? cursor.leaf : null;
     if (leaf?.kind === 'error' && leaf.text.startsWith('ERR')) return leaf.text;

@@ -169,9 +169,9 @@ describe('a script that fails', () => {
     assert.match(String(evaluate(kv, `${RUN} error('the end')`, [], ...words)), /the end/);
   };
 
-  it('changes nothing, whatever it has done', { skip: slow }, () => {
+  it('changes nothing, whatever it has done', { skip: slow }, async () => {
     const steps = fc.array(fc.tuple(changes, changes, fc.nat(8)), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.boolean(), (rounds, postponesOrder) => {
         const machine = machineOfLevel(3);
         if (postponesOrder) machine.postponeOrder();
@@ -202,7 +202,7 @@ describe('a script that fails', () => {
   /** Reading keys would complete their order, so both are only compared at the end. */
   it('changes nothing while a started node puts its keys in order and writes snapshots', {
     skip: slow,
-  }, () => {
+  }, async () => {
     const step = fc.record({
       kept: changes,
       undone: changes,
@@ -210,7 +210,7 @@ describe('a script that fails', () => {
       work: fc.nat(6),
       bytesMax: fc.nat(200),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 14 }), (steps) => {
         const [kv, twin] = [newKv(), newKv()];
         kv.machine.postponeOrder();
@@ -233,9 +233,9 @@ describe('a script that fails', () => {
     );
   });
 
-  it('leaves a snapshot as it was begun', { skip: slow }, () => {
+  it('leaves a snapshot as it was begun', { skip: slow }, async () => {
     const rounds = fc.array(fc.tuple(changes, fc.boolean(), fc.nat(60)), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(changes, rounds, (first, list) => {
         const kv = newKv();
         for (const command of first) kv.runWords(command);

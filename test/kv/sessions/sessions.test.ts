@@ -164,8 +164,8 @@ describe('the session of a follower', () => {
 describe('sessions', () => {
   it('apply a command at most once, and never change its reply, whatever happens', {
     skip: slow,
-  }, () => {
-    fc.assert(
+  }, async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const log = new Log();
         const ids = [0, 1, 2].map((number) => log.open(number));

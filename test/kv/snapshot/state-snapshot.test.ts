@@ -36,7 +36,7 @@ const applyLater = (machine: StateMachine, command: Command) =>
 
 test('a snapshot contains the state at its start, whatever commands run meanwhile', {
   skip: slow,
-}, () => {
+}, async () => {
   const commands = fc.array(anyCommand, { maxLength: 40 });
   /** A number stands for a call of `next` with this limit. */
   const meanwhile = fc.array(fc.oneof(anyCommand, fc.integer({ min: 1, max: 200 })), {
@@ -66,7 +66,7 @@ test('a snapshot contains the state at its start, whatever commands run meanwhil
     }
     assert.deepEqual(contentOf(restored), contentOf(twin));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 /** About a thousand keys, some values longer than a block, and gaps in the order of creation. */

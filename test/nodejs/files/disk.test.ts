@@ -12,7 +12,6 @@ import { isRefusal } from '../../../src/storage/recovery/refusal.ts';
 import { Storage } from '../../../src/storage/storage.ts';
 import { diskConformance } from '../../conformance/disk.ts';
 import { directory, entries, request } from '../../storage/world.ts';
-import { missingTool } from '../../tools.ts';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'dkvs-disk-'));
 let made = 0;
@@ -43,9 +42,7 @@ test("doesn't list the files of file managers, so that an emptied folder counts 
   assert.deepEqual(new NodeDisk(name).list(), ['.env']);
 });
 
-test('counts free space in fragments, not in the best size for a transfer', {
-  skip: missingTool('stat'),
-}, (context) => {
+test('counts free space in fragments, not in the best size for a transfer', (context) => {
   const name = newDirectory();
   const real = fs.statfsSync(name);
   const statfs = context.mock.method(fs, 'statfsSync');
@@ -56,8 +53,6 @@ test('counts free space in fragments, not in the best size for a transfer', {
     return disk.freeBytes();
   };
   assert.equal(freeBytesWith({ bsize: 2 ** 20, frsize: 512 }), 512_000);
-  if (process.platform !== 'linux' || real.bsize !== 4096) return;
-  assert.equal(freeBytesWith({ bsize: 2 ** 20, frsize: undefined }), 4_096_000);
 });
 
 test('reports the error code of the operating system', () => {

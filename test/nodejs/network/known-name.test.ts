@@ -50,7 +50,7 @@ class Rig {
   });
 
   run(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += 10;
       for (const timer of [...this.timers])
         if (timer.atMs <= this.nowMs && this.timers.delete(timer)) timer.callback();

@@ -23,7 +23,7 @@ async function connected(t: TestContext, more: ConnectionOptions = {}) {
   await until(() => listener.address.port > 0, 'listening');
   const tcp = connectTcp({ ...listener.address, allowHalfOpen: true }).on('error', () => {});
   const input = tcp.pipe(new PassThrough());
-  const socket = Duplex.from({ readable: input, writable: tcp }).on('error', () => {});
+  const socket = Duplex.from({ readable: input, writable: tcp } as never).on('error', () => {});
   const client = connect({ socket, host: HOST, ca, ...more }).on('error', () => {});
   await once(client, 'session');
   // That event comes from within OpenSSL, where Node.js 20 to 24 can lose the end of a long write.
@@ -75,7 +75,7 @@ test('only a reader that reads changes what the kernel has taken', { skip: slow 
   for (let i = 0; i < 100; i++) send(10);
   assert.equal(written - stream.bufferedBytes, taken);
   let read = 0;
-  client.on('data', (chunk) => (read += chunk.length)).resume();
+  client.on('data', (chunk: Buffer) => (read += chunk.length)).resume();
   await until(() => read === written, 'all bytes');
   assert.equal(stream.bufferedBytes, 0);
 });
@@ -127,7 +127,7 @@ test('a handler can write and flush while TLS still has records for it', async (
   };
   const sent = Buffer.from(new Prng(2).bytes(300_000));
   const echoed: Buffer[] = [];
-  client.on('data', (chunk) => echoed.push(chunk));
+  client.on('data', (chunk: Buffer) => echoed.push(chunk));
   client.setMaxSendFragment(1000);
   client.write(sent);
   await until(() => Buffer.concat(echoed).length === sent.length, 'the echo');
@@ -143,7 +143,7 @@ test('output that waits for a renegotiation counts as unsent', { skip: slow }, a
   await pass(20);
   assert.deepEqual([server.stream.bufferedBytes, server.drained], [MIB, 0]);
   let read = 0;
-  client.on('data', (chunk) => (read += chunk.length));
+  client.on('data', (chunk: Buffer) => (read += chunk.length));
   hear();
   await until(() => read === MIB && server.drained > 0, 'the bytes and the drain');
   assert.equal(server.stream.bufferedBytes, 0);

@@ -6,15 +6,12 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { ROOT } from '../../structure/sources.ts';
-import { mayMiss, missingTool } from '../../tools.ts';
+import { missingTool } from '../../tools.ts';
 import { copySources, terminalEnv } from './terminal.ts';
 
 /**
- * Follows the manual's ways to install DKVS, from a fresh clone and with the registry's newest npm. That
- * may need a newer Node.js than the one that runs the tests: NEWEST_NODE names one.
+ * Follows the manual's ways to install DKVS, from a fresh clone and with the registry's newest npm.
  */
-
-const NODE = process.env['NEWEST_NODE'] ?? process.execPath;
 
 /** The commands of a row in the manual's table: one for the clone, and one for a project. */
 function commandsOf(way: string): readonly [string, string] {
@@ -28,7 +25,7 @@ test('the newest npm installs DKVS', { skip: missingTool('git') }, async (t) => 
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'dkvs-npm-')));
   t.after(() => rmSync(scratch, { recursive: true, force: true }));
   const env = {
-    ...terminalEnv(join(scratch, 'npm', 'node_modules', '.bin'), dirname(NODE)),
+    ...terminalEnv(join(scratch, 'npm', 'node_modules', '.bin'), dirname(process.execPath)),
     npm_config_audit: 'false',
     npm_config_prefer_offline: 'true',
   };
@@ -40,12 +37,7 @@ test('the newest npm installs DKVS', { skip: missingTool('git') }, async (t) => 
     return join(scratch, name);
   };
 
-  try {
-    await run(project('npm'), 'npm install --engine-strict --prefer-offline=false npm@latest');
-  } catch (error) {
-    if (!/EBADENGINE/.test(`${error}`)) throw error;
-    return t.skip(mayMiss('newest-npm', 'the newest npm needs a newer Node.js: set NEWEST_NODE'));
-  }
+  await run(project('npm'), 'npm install --engine-strict --prefer-offline=false npm@latest');
   const manifest = join(scratch, 'npm', 'node_modules', 'npm', 'package.json');
   const { version } = JSON.parse(readFileSync(manifest, 'utf8'));
   assert.equal(await run(scratch, 'npm --version'), `${version}\n`);

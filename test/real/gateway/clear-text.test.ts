@@ -28,7 +28,7 @@ class Wiretap extends SlowRelay {
       const far = connectTcp({ host, port: targetPort, noDelay: true });
       const chunks: Buffer[] = [];
       this.sent.push(chunks);
-      near.on('data', (chunk) => chunks.push(chunk));
+      near.on('data', (chunk: Buffer) => chunks.push(chunk));
       near.pipe(far).pipe(near);
       for (const socket of [near, far]) socket.on('error', () => [near.destroy(), far.destroy()]);
       this.open.push(near, far);

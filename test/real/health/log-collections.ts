@@ -1,4 +1,4 @@
-import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks';
+import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics } from 'node:v8';
 
 // Loaded into a node with `--import`. It logs each full garbage collection that the node forces, and on
@@ -10,7 +10,8 @@ const FORCED =
 
 new PerformanceObserver((list) => {
   for (const entry of list.getEntries()) {
-    const { flags, kind } = (entry as unknown as { detail: NodeGCPerformanceDetail }).detail;
+    const { flags, kind } = (entry as unknown as { detail: { flags: number; kind: number } })
+      .detail;
     if (kind === constants.NODE_PERFORMANCE_GC_MAJOR && (flags! & FORCED) !== 0)
       process.stderr.write(`collected for ${Math.round(entry.duration)} ms\n`);
   }

@@ -104,7 +104,6 @@ for (const runtime of RUNTIMES) {
   });
 }
 
-// Node.js 20 can't be made to shrink it, so this needs the image's version.
 it('a small node starts with a young generation of at most 1/24 of its limit', {
   skip: IMAGE.skip,
 }, async (t) => {

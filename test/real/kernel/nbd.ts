@@ -25,7 +25,7 @@ async function converse(drive: Drive, socket: Socket): Promise<never> {
   const read = readerOf(socket);
   socket.write(GREETING);
   await read(4);
-  for (let option = 0; option !== OPTION_GO; ) {
+  for (let option = 0; option !== OPTION_GO;) {
     const head = await read(16);
     option = head.readUInt32BE(8);
     await read(head.readUInt32BE(12));
@@ -55,7 +55,7 @@ function readerOf(socket: Socket): (length: number) => Promise<Buffer> {
   let rest = Buffer.alloc(0);
   return async (length) => {
     const bytes = Buffer.allocUnsafe(length);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       if (rest.length === 0) {
         const { done, value } = await chunks.next();
         if (done) throw new Error('the connection has ended');

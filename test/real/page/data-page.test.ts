@@ -156,7 +156,7 @@ describe('the server of the data page', () => {
     for (const key of ['set', 'hash', 'list', 'zset', 'stream']) {
       for (const isReversed of [false, true]) {
         const found: string[] = [];
-        for (let from: string | null = ''; from !== null; ) {
+        for (let from: string | null = ''; from !== null;) {
           const { content } = await value(key, { from, isReversed, group: 'group' });
           assert.ok(content!.rows.length < 2 * dataLimits.pageRows);
           found.push(

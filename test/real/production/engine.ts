@@ -4,7 +4,7 @@ import { ROOT } from '../../structure/sources.ts';
 import { STEADY } from '../timing.ts';
 import type { Machine } from './machines.ts';
 
-const NODE_IMAGE = 'docker.io/library/node:22-bookworm-slim';
+const NODE_IMAGE = 'docker.io/library/node:26-bookworm-slim';
 
 /** A machine may be unable to raise its limits, and its cgroups have no controllers. */
 const settings = (files: string, processes: string) => `[containers]

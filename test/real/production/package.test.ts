@@ -44,7 +44,7 @@ it('a Debian package keeps long paths, and sorts a release candidate before its 
   const folder = mkdtempSync(join(tmpdir(), 'dkvs-package-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const long = `docs/${'long/'.repeat(30)}page.md`;
-  const manifest = { version: '1.0.0-rc.1', engines: { node: '^20.19.0 || >=22.3.0' } };
+  const manifest = { version: '1.0.0-rc.1', engines: { node: '>=26.0.0' } };
   const others = ['bin/dkvs.mjs', 'LICENSE', 'examples/dkvs.sysusers', 'examples/time-wait.conf'];
   const files = new Map([long, ...others].map((path) => [path, Buffer.from('odd')]));
   files.set('package.json', Buffer.from(JSON.stringify(manifest)));

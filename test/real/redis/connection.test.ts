@@ -266,7 +266,7 @@ describe('redis-server and DKVS send the same bytes', { skip }, () => {
     );
     const request = fc.tuple(fc.constantFrom(...known), fc.array(word, { maxLength: 5 }));
     let refused = 0;
-    for (const [name, args] of fc.sample(request, { seed: 1, numRuns: 3000 })) {
+    for (const [name, args] of await fc.sample(request, { seed: 1, numRuns: 3000 })) {
       if (name === 'hello' && args[0] === '3') continue; // the replies would change their form
       const words = [...name.split('|'), ...args];
       const { theirs, ours } = await both(words.map(bytesOf));

@@ -73,7 +73,7 @@ test('followers forward to a new leader that is full of clients, while DNS is do
   await admin.command(['WAIT', '2', '0']);
   const isCounted = async () => (await redisCli('-p', follower!.port, 'INCR', 'n')) === '1';
   await until(isCounted, () => 'a forwarded write');
-  for (let reply = ''; !reply.includes('max number of clients'); ) {
+  for (let reply = ''; !reply.includes('max number of clients');) {
     const socket = dial(next!.port, 'localhost').on('error', () => {});
     t.after(() => socket.destroy());
     socket.write('PING\r\n');

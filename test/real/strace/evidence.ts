@@ -110,7 +110,7 @@ const isSync = (name: string) => name === 'fdatasync' || name === 'fsync';
 /** The entries of a batch, up to the first record that isn't an entry. */
 function entriesOf(batch: Buffer): Entry[] {
   const entries: Entry[] = [];
-  for (let at = BATCH_HEADER_BYTES; at < batch.length; ) {
+  for (let at = BATCH_HEADER_BYTES; at < batch.length;) {
     const entry = decodeEntry(batch, at, batch.length, defaultLimits.entryBytesMax);
     if (typeof entry === 'string') break;
     entries.push(entry);

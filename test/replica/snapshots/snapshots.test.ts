@@ -507,7 +507,7 @@ describe('a follower that receives a snapshot', () => {
     usedBytes = limitBytes / 2;
     const client = world.client(world.leader!);
     const write = () => {
-      for (const untilMs = world.scheduler.nowMs + 500; world.scheduler.nowMs < untilMs; ) {
+      for (const untilMs = world.scheduler.nowMs + 500; world.scheduler.nowMs < untilMs;) {
         assert.equal(client.ask('SET', `at ${world.scheduler.nowMs}`, '1'), '+OK');
         world.run(20);
       }

@@ -45,7 +45,7 @@ function fullCluster(seed: number, diskSegments: number) {
   world.startAll();
   const client = world.client(world.elect());
   world.upgraded();
-  for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK'; ) i++;
+  for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK';) i++;
   publish(client, diskSegments);
   return { world, client, capacityBytes };
 }
@@ -175,7 +175,7 @@ for (const attemptMs of [0, 750, 2100])
     world.startAll();
     const client = world.client(world.elect());
     world.upgraded();
-    for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK'; ) i++;
+    for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK';) i++;
     for (let i = 0; i < 500; i++) client.ask('PUBLISH', 'news', VALUE);
     world.run(2000);
 
@@ -187,7 +187,7 @@ for (const attemptMs of [0, 750, 2100])
     const missingKey = 'y'.repeat(1000);
     // A delete may time out while a slow snapshot has the disk, but not attempt after attempt.
     const deadlineMs = world.scheduler.nowMs + 20_000;
-    for (let deleted = 0; deleted < 400; ) {
+    for (let deleted = 0; deleted < 400;) {
       if (client.ask('DEL', missingKey) === ':0') deleted++;
       assert.ok(world.scheduler.nowMs < deadlineMs, `the log is stuck after ${deleted} deletes`);
     }

@@ -62,7 +62,7 @@ class TightCluster {
   }
 
   private fill(): void {
-    for (let isFull = false; !isFull; ) {
+    for (let isFull = false; !isFull;) {
       const keys = Array.from({ length: this.burst }, () => `k${this.written++}`);
       this.keys.push(...keys);
       isFull = this.ask(keys.map((key) => ['SET', key, VALUE])).some((reply) => reply !== '+OK');

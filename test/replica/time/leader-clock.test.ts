@@ -89,7 +89,7 @@ describe('a leader’s time', () => {
   });
 });
 
-test('with any minority of wrong clocks, the time is never ahead, and right if it is settled', () => {
+test('with any minority of wrong clocks, the time is never ahead, and right if it is settled', async () => {
   const error = fc.oneof(
     fc.integer({ min: -3 * HOUR, max: HOUR }),
     fc.integer({ min: -2000, max: 2000 }),
@@ -99,7 +99,7 @@ test('with any minority of wrong clocks, the time is never ahead, and right if i
     lagMs: fc.constantFrom(0, 1000, HOUR),
     isAfterStart: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(run, ({ members, lagMs, isAfterStart }) => {
       const wrong = Math.floor((members.length - 1) / 2);
       const errors = members.map(({ error, isSilent }, i) =>

@@ -34,7 +34,9 @@ describe('an open page', () => {
     });
     t.after(() => site.close());
     const page = await openPage(site, t);
-    await until(() => page.states.length === 1, 'the first state');
+    // The traffic is known from the second sample on.
+    await until(() => Boolean(page.states.at(-1)?.nodes[0]?.traffic), 'a state with traffic');
+    page.states.splice(0, page.states.length - 1);
     const [node] = page.states[0]!.nodes;
     assert.deepEqual([node!.name, node!.role, node!.term], ['n1', 'leader', 3]);
     assert.deepEqual(node!.log, { first: 1, appended: 10, onDisk: 10, committed: 9, applied: 9 });

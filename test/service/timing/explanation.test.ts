@@ -13,7 +13,7 @@ const view = { members, self: members[0], wallMs: 1e12 } as unknown as NodeView;
 const time = fc.oneof(fc.constant(NEVER), fc.double({ min: -5, max: 50, noNaN: true }));
 const duration = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 
-test('steps add up to the total and never go back, whatever the clocks have shown', () => {
+test('steps add up to the total and never go back, whatever the clocks have shown', async () => {
   const follower = fc.record({
     sentMs: time,
     answeredMs: time,
@@ -29,7 +29,7 @@ test('steps add up to the total and never go back, whatever the clocks have show
     appliedMs: time,
   });
   const committedBy = fc.integer({ min: 0, max: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(times, follower, follower, committedBy, time, (its, second, third, by, endMs) => {
       const trace = new CommandTrace('set', 0, true);
       Object.assign(trace, its, { index: index(7), committedBy: nodeId(by), syncMs: 3 });

@@ -122,7 +122,10 @@ describe('the search', () => {
           if (next !== null) moves.push(move);
           state = next ?? state;
         }
-        const { script, text } = replayInputs(openingOf(deep), space.pathOf(moves))!;
+        const { script, text }: NonNullable<ReturnType<typeof replayInputs>> = replayInputs(
+          openingOf(deep),
+          space.pathOf(moves),
+        )!;
         assert.doesNotMatch(text, /^(violation|never sent|not possible)/m);
         for (const [at, node] of script.model.cluster.nodes.entries()) {
           const { checkpoint } = space.transitions.states[state.key[at]!]!;

@@ -45,7 +45,7 @@ export function* chunksOf(
   { shape, bytes }: SnapshotBytes,
   bytesMax: number,
 ): Generator<Uint8Array> {
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const end = chunkEnd(shape, from, bytesMax);
     yield bytes.slice(from, end);
     from = end;

@@ -102,7 +102,7 @@ const stepsLeftBy =
   async (writer, key) => {
     const source = `local n = tonumber(ARGV[2]) ${idle} ${lua.replaceAll('@', key)}
       redis.call('APPEND', ARGV[1], ARGV[2] .. ' ')`;
-    for (let [fits, fails] = [-1, nMax]; fails - fits > 1; ) {
+    for (let [fits, fails] = [-1, nMax]; fails - fits > 1;) {
       const n = Math.floor((fits + fails) / 2);
       if ((await writer.ask(script(source, key, n))).startsWith('-')) fails = n;
       else fits = n;

@@ -108,7 +108,7 @@ export class PendingBatch {
   /** Adds a range of pending entries to the index by idle time. */
   indexIdleTimes({ from, to }: Range): void {
     const index = this.byIdleTime(to - from);
-    for (const all = this.records.elements(from, to); all.advance(); ) index.add(all.element);
+    for (const all = this.records.elements(from, to); all.advance();) index.add(all.element);
     this.records.setAll(index.finish());
   }
 

@@ -124,7 +124,7 @@ export class Records extends Elements {
     const merged = new TreeBuilder(this.context);
     const old = this.tree.elements(from, to);
     let hasOld = old.advance();
-    for (const all = added.elements(); all.advance(); ) {
+    for (const all = added.elements(); all.advance();) {
       const { element } = all;
       for (; hasOld; hasOld = old.advance()) {
         const order = old.element.compareTo(element);
@@ -201,6 +201,6 @@ export class Records extends Elements {
 
 function digestOf(tree: BlockTree): number {
   let digest = 0;
-  for (const all = tree.elements(); all.advance(); ) digest = (digest + all.element.hash) | 0;
+  for (const all = tree.elements(); all.advance();) digest = (digest + all.element.hash) | 0;
   return digest;
 }

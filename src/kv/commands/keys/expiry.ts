@@ -151,7 +151,7 @@ export const getex = defineCommand({
   parse(args, limits) {
     const key = args[1]!;
     const options = new ExpiryOptions('getex', 'persist');
-    for (let i = 2; i < args.length; ) {
+    for (let i = 2; i < args.length;) {
       const taken = options.take(args, i);
       if (taken === 0) return syntaxError;
       i += taken;

@@ -139,7 +139,7 @@ export const msetex = defineCommand({
     if (end > args.length) return tooFewPairs;
     const expiry = new ExpiryOptions('msetex', 'keepttl');
     let condition: 'none' | 'nx' | 'xx' = 'none';
-    for (let at = end; at < args.length; ) {
+    for (let at = end; at < args.length;) {
       const wanted = (['nx', 'xx'] as const).find((word) => isWord(args[at]!, word));
       const taken = wanted === undefined ? expiry.take(args, at) : 1;
       const contradicts = wanted !== undefined && condition !== 'none' && condition !== wanted;

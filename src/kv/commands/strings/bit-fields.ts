@@ -63,7 +63,7 @@ function parseSteps(
 ): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = 'wrap';
-  for (let i = 0; i < words.length; ) {
+  for (let i = 0; i < words.length;) {
     loopStep();
     const left = words.length - i - 1;
     if (isWord(words[i]!, 'overflow') && left >= 1) {

@@ -109,7 +109,7 @@ function matchesOf(state: CommandContext, a: Uint8Array, b: Uint8Array): readonl
   const steps = longerWithout(state, a, b);
   const matches: Match[] = [];
   let match: Match | null = null;
-  for (let [i, j] = [a.length - 1, b.length - 1]; i >= 0 && j >= 0; ) {
+  for (let [i, j] = [a.length - 1, b.length - 1]; i >= 0 && j >= 0;) {
     if (a[i] !== b[j]) {
       match = null;
       if (steps[i * b.length + j] === 1) i--;

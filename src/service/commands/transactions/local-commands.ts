@@ -71,7 +71,7 @@ export class LocalCommands implements Deferred {
     const isLost = clusterErrorCode(applied) === 'REPLYTOOLONG';
     if (applied.kind !== 'array' && !isLost) return applied;
     if (this.awaitsWrites(nowMs)) return null;
-    for (let runs = 0; this.replies.length < this.queue.length; ) {
+    for (let runs = 0; this.replies.length < this.queue.length;) {
       const queued = this.queue[this.replies.length]!;
       let reply: Reply | null;
       if ('kind' in queued) reply = queued;

@@ -18,7 +18,7 @@ export class InputBacklog {
 
   /** Appends a copy of the chunk. */
   push(chunk: Uint8Array): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.room.length === 0) {
         this.room = new Uint8Array(BLOCK_BYTES);
         this.blocks.push(this.room);

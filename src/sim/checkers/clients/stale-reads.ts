@@ -158,7 +158,7 @@ export class StaleReadChecker extends CommandChecker {
   /** The first state from `floor` on that explains all replies; null if there is none. */
   private oldestWith(seen: SimStaleRead['seen'], floor: number): number | null {
     let index = floor;
-    for (let isSame = false; !isSame; ) {
+    for (let isSame = false; !isSame;) {
       isSame = true;
       for (const { args, reply } of seen) {
         const next = this.firstTrue(args, reply, index);

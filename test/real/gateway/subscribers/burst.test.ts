@@ -71,7 +71,7 @@ describe('subscribers that read', () => {
     const listen = (socket: Socket) => {
       let position = 0;
       socket.on('close', () => counts.closed++);
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         if (!chunk.equals(expected.subarray(position, position + chunk.length))) counts.wrong++;
         position += chunk.length;
         if (position === expected.length) counts.complete++;
@@ -121,7 +121,7 @@ describe('subscribers that read', () => {
   it('get a message that is published before their SUBSCRIBE is confirmed', async () => {
     const socket = (await subscribe(gateways[0]!)).setNoDelay();
     let heard = '';
-    socket.on('data', (chunk) => (heard += chunk));
+    socket.on('data', (chunk: Buffer) => (heard += chunk));
     for (let i = 0; i < 200; i++) {
       socket.write(encodeRequest(['SUBSCRIBE', `own${i}`]));
       assert.equal(await publisher.publish(`own${i}`, `text${i}`), 1);

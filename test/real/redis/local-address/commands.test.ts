@@ -114,7 +114,7 @@ describe('the address of dkvs cluster serves', () => {
     const isWhole = async () =>
       (await operator.run(`dkvs status --connect ${url}`)).match(/ ok$/gm)?.length === 3;
     await counts();
-    for (const left = new Set(NAMES); left.size > 0; ) {
+    for (const left = new Set(NAMES); left.size > 0;) {
       const name = [await nodeBehind(url.host), ...left].find((one) => left.has(one))!;
       left.delete(name);
       await press(page, 'cut-off', name);

@@ -132,7 +132,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     ['cut off', 'cut-off', 'connect'],
   ] as const) {
     it(`go on while each node in turn is ${situation}`, async (t) => {
-      for (const left = new Set(NAMES); left.size > 0; ) {
+      for (const left = new Set(NAMES); left.size > 0;) {
         const [leading, serving] = [await leader(), await nodeBehind(url.host)];
         const name = [serving, leading, ...left].find((one) => left.has(one))!;
         left.delete(name);

@@ -51,7 +51,7 @@ export async function writeRisingValues(fault: NodeAction, repair: NodeAction, n
     while (clients.length < CLIENTS) clients.push(new Redis(url.href).on('error', () => {}));
     for (const [at, client] of clients.entries()) void write(client, at);
     await allGoOn();
-    for (const left = new Set(NAMES); left.size > NAMES.length - nodes; ) {
+    for (const left = new Set(NAMES); left.size > NAMES.length - nodes;) {
       const name = [await nodeBehind(url.host), ...left].find((one) => left.has(one))!;
       left.delete(name);
       await press(page, fault, name);

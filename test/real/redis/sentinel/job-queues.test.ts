@@ -112,7 +112,7 @@ async function runWorkers(t: TestContext, setup: QueueSetup): Promise<void> {
 
   try {
     await Promise.all(queues.map((queue) => queue.works()));
-    for (const left = new Set(cluster.names); left.size > 0; ) {
+    for (const left = new Set(cluster.names); left.size > 0;) {
       const leader = await cluster.leader();
       const name = left.has(leader) ? leader : [...left][0]!;
       left.delete(name);
