@@ -62,7 +62,10 @@ export const DATABASE_OPTIONS: typeof ACCESS_OPTIONS & Readonly<Record<'timeout'
     reads: checkedLevel,
   };
 
-const ADDRESS: OptionRules<Address> = { host: anyValue, port: anyValue, ip: anyValue };
+/** A program may pass the description of a member, which has more than an address. */
+const ADDRESS = Object.fromEntries(
+  ['host', 'port', 'ip', 'name', 'id', 'peerPort'].map((name) => [name, anyValue]),
+) as OptionRules<Address>;
 
 /** Checks that no node of a list has a login or TLS of its own. @throws UsageError */
 export function checkNodes(nodes: unknown): void {

@@ -47,7 +47,7 @@ async function restore({ machine }: TestMachine, ...flags: readonly string[]) {
       '--name=n1',
       MEMBERS,
       '--token=t',
-      '--above=0',
+      '--above=1',
       '--json',
       ...flags,
     ],

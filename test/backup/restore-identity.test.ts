@@ -90,7 +90,7 @@ describe('a restored cluster', { skip: slow }, () => {
       const archive = fileURLToPath(new URL('test/backup/archive/version-1', packageRoot));
       for (const source of [archive, fileOf(backupOf([['a', '1']]))]) {
         for (const flags of [
-          ['--token=t', '--above=0'],
+          ['--token=t', '--above=1'],
           ['--token=t', '--above=99999999999', `--reset-clock=${timeAt(0)}`],
         ]) {
           const data = newFolder();
@@ -126,6 +126,14 @@ describe('a restored cluster', { skip: slow }, () => {
     }
   });
 
+  it('takes its revisions from a token that `date +%s` has printed', async () => {
+    const backup = fileOf(backupOf([['a', '1']]));
+    const seconds = Math.floor(Date.now() / 1000);
+    const earlier = await restore(backup, `--token=${seconds - 1}`, '--above=0');
+    const later = await restore(backup, `--token=${seconds}`, '--above=0');
+    assert.equal(later.continuesFrom - earlier.continuesFrom, 200_000);
+  });
+
   it('is refused if its hosts have nothing that tells it from an earlier restore', async () => {
     const backup = fileOf(backupOf([['a', '1']]));
     const inHours = (hours: number) =>
@@ -134,6 +142,7 @@ describe('a restored cluster', { skip: slow }, () => {
       [],
       ['--above=0'],
       ['--token=again'],
+      ['--token=2027-01-31-1015', '--above=0'],
       [inHours(-24)],
       [inHours(1)],
       [inHours(1), '--above=0'],

@@ -137,7 +137,7 @@ describe('dkvs restore of an archive', { skip: slow }, () => {
       archive,
       members,
       '--token=t',
-      '--above=0',
+      '--above=1',
       '--name',
       name,
       '--data',

@@ -88,7 +88,7 @@ async function restoreInto(cluster: Cluster, file: string): Promise<void> {
       ...flags,
       `--cluster=${members.join(',')}`,
       '--token=t',
-      '--above=0',
+      '--above=1',
     );
   }
   await Promise.all(cluster.names.map((name) => cluster.start(name)));

@@ -139,7 +139,7 @@ describe("in Production's layout, with the URL of the local gateway", () => {
       () => wiretap.takeClearText() || null,
       () => 'the connection',
     );
-    assert.match(text, /^(\*1\r\n\$4\r\nPING\r\n)+$/);
+    assert.match(text, /^(\*6\r\n\$6\r\nCLIENT\r\n\$4\r\nCAPA\r\n(\$\d\r\n[a-z]+\r\n){4})+$/);
   });
 
   it('a program that has only a password gets the permissions of app', async () => {
