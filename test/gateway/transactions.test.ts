@@ -46,14 +46,23 @@ describe('a transaction', { skip: slow }, () => {
     assert.equal(world.direct('GET n'), '(nil)');
   });
 
-  test('keeps the selected database even if the reply to EXEC is lost', () => {
-    const sessions = { ...defaultLimits.sessions, replyBytesMax: 100, sessionBytesMax: 100 };
-    const world = new GatewayWorld({ limits: { sessions } });
-    const program = world.program('CONFIG SET databases 16', `SET long ${'x'.repeat(300)}`);
-    program.pipeline('MULTI', 'GET long', 'SELECT 2', 'INCR n', 'EXEC', 'INCR n');
-    world.kill(world.doubt('EXEC', 'applied'));
-    assert.match(program.take(6), /was applied.* :2$/);
-  });
+  for (const [level, replies] of [
+    [15, /was applied.* :2$/],
+    [16, /\[\$x{300} \+OK :1\] :2$/],
+  ] as const)
+    test(`keeps the selected database if a long reply to EXEC is lost, at level ${level}`, () => {
+      const sessions = { ...defaultLimits.sessions, replyBytesMax: 100, sessionBytesMax: 100 };
+      const world = new GatewayWorld({
+        limits: { sessions },
+        prepare: ({ nodes }) => {
+          for (const node of nodes) node.featureLevel = level;
+        },
+      });
+      const program = world.program('CONFIG SET databases 16', `SET long ${'x'.repeat(300)}`);
+      program.pipeline('MULTI', 'GET long', 'SELECT 2', 'INCR n', 'EXEC', 'INCR n');
+      world.kill(world.doubt('EXEC', 'applied'));
+      assert.match(program.take(6), replies);
+    });
 
   for (const end of ['EXEC', 'PING']) {
     test(`doesn't run the command between MULTI and ${end} twice if the user may not use MULTI`, () => {

@@ -145,7 +145,7 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
 
   await follow('Schedule backups', 1);
   await run('cp backup-password /etc/dkvs/');
-  // systemd makes these from the unit's StateDirectory.
+  // The unit makes these with StateDirectory and ExecStartPre.
   for (const name of ['data-backups', 'data-archive']) mkdirSync(site.file(OPERATOR, name));
   const environment = `set -a; . ${commandOf('dkvs-backup.service', 'EnvironmentFile').script}\n`;
   for (const key of ['ExecStart', 'ExecStartPost']) {
