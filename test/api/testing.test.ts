@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { Redis } from 'ioredis';
 import { UnknownOutcomeError } from '../../src/api/index.ts';
@@ -32,11 +33,16 @@ describe('a cluster for tests', () => {
     }
   });
 
-  it('takes little memory, as empty logs do', { skip: slow }, async () => {
-    const before = process.memoryUsage().arrayBuffers;
-    await using cluster = await testCluster();
-    await cluster.connect().set('large', 'x'.repeat(1024 * 1024));
-    const takenMiB = (process.memoryUsage().arrayBuffers - before) / 1024 / 1024;
+  it('takes little memory, as empty logs do', { skip: slow }, () => {
+    // In a process of its own, because the buffers of other tests would count too.
+    const program = `
+      import { testCluster } from '${new URL('../../src/api/testing.js', import.meta.url)}';
+      const before = process.memoryUsage().arrayBuffers;
+      await using cluster = await testCluster();
+      await cluster.connect().set('large', 'x'.repeat(2 ** 20));
+      process.stdout.write(String((process.memoryUsage().arrayBuffers - before) / 2 ** 20));`;
+    const argv = ['--input-type=module', '--eval', program];
+    const takenMiB = Number.parseFloat(execFileSync(process.execPath, argv, { encoding: 'utf8' }));
     assert.ok(takenMiB < 60, `${takenMiB} MiB`);
   });
 

@@ -91,13 +91,14 @@ describe('with --follower sentinel, a connection', () => {
     const stream = world.network
       .attach('app', new SimProcess(world.scheduler))
       .connect(followers[0].member, {
-        onOpen: () => stream.write(encoded(new Array(20_000).fill('SET a 1'))),
+        onOpen: () => stream.write(encoded(new Array(60_000).fill('SET a 1'))),
         onBytes: () => assert.fail('a reply'),
         onEnd: () => stream.end(),
         onDrain: () => {},
         onClose: (why) => (reason = why),
       });
-    world.until(() => reason !== null, 10_000);
+    // The first writes are in doubt, as in the first round above.
+    world.until(() => reason !== null, 10_010);
     assert.equal(reason, 'closed');
   });
 
