@@ -11,7 +11,7 @@ export class NodeHost implements HostStats {
   readonly processId: number = process.pid;
   readonly system: string = `${type()} ${release()} ${arch()}`;
   readonly runtime: string = `node ${process.version}`;
-  readonly heapBytesMax: number = Math.min(getHeapStatistics().heap_size_limit, oldSpaceBytes());
+  readonly heapBytesMax: number = heapBytesMax();
   private lastMemory: MemoryStats | null = null;
   private readAtMs = 0;
 
@@ -31,6 +31,10 @@ export class NodeHost implements HostStats {
     return { userSeconds: user / 1e6, systemSeconds: system / 1e6 };
   }
 }
+
+/** How large the long-lived objects of this process may become. */
+export const heapBytesMax = (): number =>
+  Math.min(getHeapStatistics().heap_size_limit, oldSpaceBytes());
 
 /** The heap limit as `--max-old-space-size` sets it. V8's own limit also counts the young generation,
  *  which holds no long-lived objects. */

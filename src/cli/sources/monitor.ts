@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { interrupted } from '../../backup/error.ts';
 import { type Monitor, UNMONITORED } from '../../backup/monitor.ts';
+import { heapBytesMax } from '../../nodejs/process-stats.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
@@ -14,6 +15,7 @@ const STRETCH_MS = 50;
 const PLAIN_PROGRESS_MS = 10_000;
 
 let checkMemory: (() => void) | null = null;
+let heapLimitBytes: number | null = null;
 
 /** A monitor that prints nothing, and lets a signal end the process. */
 export const QUIET: Monitor = {
@@ -25,8 +27,8 @@ export const QUIET: Monitor = {
     checkMemory();
   },
   freeHeapBytes() {
-    const { heap_size_limit: limitBytes, used_heap_size: usedBytes } = getHeapStatistics();
-    return limitBytes - usedBytes;
+    heapLimitBytes ??= heapBytesMax();
+    return heapLimitBytes - getHeapStatistics().used_heap_size;
   },
 };
 

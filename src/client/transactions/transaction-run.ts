@@ -38,7 +38,8 @@ const QUIET_TICKS = 16;
 export class TransactionRun {
   readonly caller: Caller;
   /** `transact` resolves it when this run has committed, conflicted or failed. */
-  readonly ended: PromiseWithResolvers<void> = Promise.withResolvers();
+  readonly ended: { readonly promise: Promise<void>; resolve(): void } =
+    Promise.withResolvers<void>();
   private readonly method: string;
   private prefetched: KeysAtOnce;
   /** The reads by key name. Two concurrent reads of one key have to return the same value. */
