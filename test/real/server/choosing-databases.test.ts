@@ -48,16 +48,13 @@ describe('a database is chosen', () => {
 
   it('by SELECT at the prompt', async () => {
     const lines = 'GET where\nSELECT 2\nGET where\nselect 0\nGET where\nSELECT 16\n';
-    assert.match(await dkvs('prompt', '/1', {}, lines), /^1\nOK\n2\nOK\n0\n.*out of range/);
+    assert.match(await dkvs('prompt', '/1', {}, lines), /^1\nOK\n2\nOK\n0\n\n.*out of range/);
   });
 
-  it('not by a refused SELECT, after which the prompt refuses FLUSHDB', async () => {
-    const flushes = `FLUSHDB\nEVAL "redis.call('flushdb')" 0\nTRANSACTION 1 FLUSHDB`;
-    const lines = `SET k kept\nSELECT 16\n${flushes}\nGET k\nSELECT 4\nFLUSHDB\nDBSIZE\n`;
-    assert.match(
-      await dkvs('prompt', '/4', {}, lines),
-      /^OK\nkept\nOK\nOK\n0\n.*SELECT before it/s,
-    );
+  it('not by a refused SELECT, after which no piped line runs', async () => {
+    const lines = 'SET k kept\nSELECT 16\nFLUSHDB\nDBSIZE\n';
+    assert.match(await dkvs('prompt', '/4', {}, lines), /^OK\n\n.*stopped after line 2/s);
+    assert.equal(await dkvs('prompt', '/4', {}, 'GET k\nFLUSHDB\n'), 'kept\nOK\n');
   });
 
   it('for `dkvs flushdb`, whose refusal names the flag, and no other user', async () => {

@@ -78,7 +78,7 @@ for (const { version, level, archive } of RELEASE_TABLE) {
     assert.equal(await link.askText(['SET', 'upgraded', 'yes', 'EX', '3600']), '+OK\r\n');
     // A program that has ignored the error of SELECT would lose sight of its keys in a new database.
     const selected = await link.askText(['SELECT', '1']);
-    assert.match(selected, level < LEVEL_WITH.databases ? /DB index is out of range/ : /^\+OK/);
+    assert.match(selected, level < LEVEL_WITH.databases ? /^-ERR SELECT is not allowed/ : /^\+OK/);
     if (level >= LEVEL_WITH.users) {
       assert.match(await link.askText(['AUTH', USER.name, 'a guess']), /^-WRONGPASS/);
       assert.equal(await link.askText(['AUTH', USER.name, USER.password]), '+OK\r\n');
