@@ -16,10 +16,13 @@ export const INLINING_FLAGS: readonly string[] = [
 const MEMORY_BYTES_MIN = 512 * 2 ** 20;
 
 /**
- * Makes a node's hot code faster. It affects the whole process, which must have no other job.
+ * Makes a node's hot code faster, and its compilers smaller. It affects the whole process, which must have
+ * no other job.
  * @param memoryBytes how much memory the node may use
  */
 export function inlineMore(memoryBytes: number): void {
+  // The threads of this intermediate compiler would keep over 10 MiB, which a full node lacks.
+  setFlagsFromString('--no-maglev');
   if (memoryBytes < MEMORY_BYTES_MIN) return;
   for (const flag of INLINING_FLAGS) setFlagsFromString(flag);
 }

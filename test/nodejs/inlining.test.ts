@@ -20,6 +20,7 @@ describe('the limits on inlining', () => {
     const program = `
       import { cachedDataVersionTag as tag } from 'node:v8';
       import { inlineMore } from ${JSON.stringify(module)};
+      inlineMore(0);
       const before = tag();
       for (const mib of [256, 512]) {
         inlineMore(mib * 2 ** 20);

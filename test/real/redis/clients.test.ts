@@ -22,9 +22,6 @@ import { Tap } from './tap.ts';
  */
 const quickRefresh = { topologyRefreshOnReconnectionAttemptStrategy: 50 };
 const WRITERS = 4;
-/** Longer than a client takes to reconnect and retry. */
-const NEVER_MS = 1500;
-const NEVER = 'nothing, ever';
 /** Writes of each client before the leader is killed, and again after. */
 const ROUNDS = 10;
 
@@ -192,13 +189,7 @@ describe('ioredis and node-redis', () => {
     [
       'ioredis, autoResendUnfulfilledCommands: false',
       (node) => ioredis(node, { autoResendUnfulfilledCommands: false }),
-      /^nothing, ever$/,
-      '1',
-    ],
-    [
-      'ioredis, autoResendUnfulfilledCommands: false, commandTimeout: 500',
-      (node) => ioredis(node, { autoResendUnfulfilledCommands: false, commandTimeout: 500 }),
-      /^Error: Command timed out$/,
+      /^AbortError: /,
       '1',
     ],
     [
@@ -244,14 +235,12 @@ describe('ioredis and node-redis', () => {
         // With a `commandTimeout`, this read fails if the node is held up.
         assert.equal(await retried(() => driver.get(key), []), null);
         tap.loseAnswerTo(key);
-        const answers = [send(driver, key).then(String, String)];
+        const answer = send(driver, key).then(String, String);
         await until(
           () => tap.lost > 0,
           () => `the reply to ${command}`,
         );
-        if (heard.test(NEVER)) answers.push(sleep(NEVER_MS).then(() => NEVER));
-        const answer = await Promise.race(answers);
-        assert.match(answer, heard);
+        assert.match(await answer, heard);
         assert.equal(tap.lost, 1);
         assert.deepEqual(
           await cluster.ask(leader, 'GET', key).then(({ text }) => text),

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { connectionCommands } from '../../../src/protocol/commands/connection.ts';
 import { fc } from '../../properties.ts';
+import { writeOldDirectories } from '../../replica/old-directories.ts';
 import { type SimClient, World } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';
 import type { RawLink } from '../raw-link.ts';
@@ -187,13 +187,10 @@ describe('redis-server and DKVS send the same bytes', { skip }, () => {
     server = await ReferenceServer.start();
     // An upgraded cluster has one database, as Redis in cluster mode.
     world = new World(1, 1);
-    for (const level of [8, FEATURE_LEVEL]) {
-      world.kill(world.nodes[0]!);
-      world.nodes[0]!.featureLevel = level;
-      world.startAll();
-      world.upgraded();
-      world.elect();
-    }
+    writeOldDirectories(world, 8);
+    world.startAll();
+    world.upgraded();
+    world.elect();
   });
   after(() => server.close());
 

@@ -134,7 +134,8 @@ describe('clients that wait', () => {
         const element = `${round}.${i}`;
         const isPushed = await producer.rpush('queue', element).then(
           () => true,
-          () => false,
+          // ioredis fails each command at once while it looks for the new leader.
+          () => sleep(20).then(() => false),
         );
         if (isPushed) pushed.add(element);
         if (i !== 50) continue;
