@@ -12,8 +12,8 @@ export const INLINING_FLAGS: readonly string[] = [
   '--max-inlined-bytecode-size-cumulative=2500',
 ];
 
-/** With these flags, a busy node keeps more memory. A smaller node needs that for data. */
-const MEMORY_BYTES_MIN = 512 * 2 ** 20;
+/** With these flags, a busy node keeps up to 25 MiB more. A smaller node needs that for data. */
+const MEMORY_BYTES_MIN = 2 ** 30;
 
 /**
  * Makes a node's hot code faster, and its compilers smaller. It affects the whole process, which must have

@@ -22,7 +22,7 @@ describe('the limits on inlining', () => {
       import { inlineMore } from ${JSON.stringify(module)};
       inlineMore(0);
       const before = tag();
-      for (const mib of [256, 512]) {
+      for (const mib of [512, 1024]) {
         inlineMore(mib * 2 ** 20);
         console.log(tag() === before ? 'same' : 'raised');
       }`;

@@ -190,7 +190,7 @@ describe('redis-server and DKVS send the same bytes', { skip }, () => {
     writeOldDirectories(world, 8);
     world.startAll();
     world.upgraded();
-    world.elect();
+    world.client(world.elect()).ask('DEL', 'old');
   });
   after(() => server.close());
 
