@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { basename, dirname } from 'node:path';
+import { basename } from 'node:path';
 import { Network } from './machines.ts';
 import { untilSlowly } from './until-slowly.ts';
 
@@ -137,31 +137,15 @@ async function besideNpm(): Promise<void> {
   assert.equal(await run("find /etc/systemd/system -name 'dkvs*'"), '');
 }
 
-/** Like NodeSource's: a package `nodejs` that needs none of Debian's, with a different major version. */
-async function withOtherNode(): Promise<void> {
-  const prefix = dirname(dirname(process.env['IMAGE_NODE']!));
-  await run('mkdir -p other/DEBIAN other/usr/bin other/opt/node/bin');
-  machine.upload([`${prefix}/bin/node`], 'other/opt/node/bin');
-  machine.upload([`${prefix}/lib`], 'other/opt/node');
-  const version = (await run('other/opt/node/bin/node --version')).slice(1);
-  const build = (claimed: string) =>
-    run(`printf 'Package: nodejs\\nVersion: ${claimed}\\nArchitecture: all\\nMaintainer: test\\nDescription: test\\n' > other/DEBIAN/control
-      ln -sf /opt/node/bin/node other/usr/bin/node
-      dpkg-deb -Znone --build other nodejs.deb`);
-  await apt("purge nodejs 'libnode*'");
-  // The version that Debian 12 and Ubuntu 24.04 have.
-  await build('18.19.1');
-  assert.match(await apt(`install ./nodejs.deb ${deb} || true`), /Depends: nodejs \(>= 20/);
-  await build(`${version}-1other1`);
-  await apt(`install ./nodejs.deb ${deb}`);
-  await startNode();
-  await startGateway();
-  await run('systemctl restart dkvs-gateway');
-  await answers(6379, 'get greeting', 'hello');
-  for (const unit of ['dkvs', 'dkvs-gateway'])
-    assert.equal(await run(`readlink /proc/${await processOf(unit)}/exe`), '/opt/node/bin/node');
+async function withOldNode(): Promise<void> {
+  await apt('purge nodejs');
+  // The version that Debian 13 has.
+  await run(`mkdir -p old/DEBIAN
+    printf 'Package: nodejs\\nVersion: 20.19.2\\nArchitecture: all\\nMaintainer: test\\nDescription: test\\n' > old/DEBIAN/control
+    dpkg-deb -Znone --build old nodejs.deb`);
+  assert.match(await apt(`install ./nodejs.deb ${deb} || true`), /Depends: nodejs \(>= 26/);
 }
 
-const SCENARIOS = { alone, 'beside-npm': besideNpm, 'other-node': withOtherNode };
+const SCENARIOS = { alone, 'beside-npm': besideNpm, 'old-node': withOldNode };
 await SCENARIOS[scenario as keyof typeof SCENARIOS]();
 process.exit();

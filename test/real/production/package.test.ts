@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { ROOT } from '../../structure/sources.ts';
-import { mayMiss, missingTool } from '../../tools.ts';
+import { missingTool } from '../../tools.ts';
 import { missingMachines, runWithMachines } from './with-machines.ts';
 
 const { writePackages } = await import(join(ROOT, 'scripts/package/main.mjs'));
@@ -25,12 +25,8 @@ describe('the Debian package on a machine with systemd', { skip: missingMachines
     await runWithMachines(main, 'alone', files.deb);
   });
 
-  it("runs on a Node.js that isn't Debian's", {
-    skip:
-      process.env['IMAGE_NODE'] === undefined &&
-      mayMiss('image-node', 'IMAGE_NODE is not set: see .ci/tools'),
-  }, async () => {
-    await runWithMachines(main, 'other-node', files.deb);
+  it('refuses a Node.js that is too old', async () => {
+    await runWithMachines(main, 'old-node', files.deb);
   });
 
   it('leaves an installation from npm alone, and says how to replace it', async () => {
