@@ -12,17 +12,18 @@ export const INLINING_FLAGS: readonly string[] = [
   '--max-inlined-bytecode-size-cumulative=2500',
 ];
 
-/** With these flags, a busy node keeps up to 25 MiB more. A smaller node needs that for data. */
+/** The threads of this intermediate compiler keep over 10 MiB. Without it, a node warms up slowly. */
+const SPARING_FLAGS: readonly string[] = ['--no-maglev'];
+
+/** With the inlining flags, a busy node keeps up to 25 MiB more. A smaller node needs that for data. */
 const MEMORY_BYTES_MIN = 2 ** 30;
 
 /**
- * Makes a node's hot code faster, and its compilers smaller. It affects the whole process, which must have
- * no other job.
+ * Makes a node's hot code faster, or a small node's compilers smaller. It affects the whole
+ * process, which must have no other job.
  * @param memoryBytes how much memory the node may use
  */
 export function inlineMore(memoryBytes: number): void {
-  // The threads of this intermediate compiler would keep over 10 MiB, which a full node lacks.
-  setFlagsFromString('--no-maglev');
-  if (memoryBytes < MEMORY_BYTES_MIN) return;
-  for (const flag of INLINING_FLAGS) setFlagsFromString(flag);
+  const flags = memoryBytes < MEMORY_BYTES_MIN ? SPARING_FLAGS : INLINING_FLAGS;
+  for (const flag of flags) setFlagsFromString(flag);
 }
