@@ -13,6 +13,11 @@ async function setUp(site: Deployment): Promise<void> {
   await site.setUpCluster();
   assert.equal(await site.nodes[0]!.run('cat /etc/dkvs.json'), page('examples/dkvs.json').text);
   await site.setUpOps();
+  await site.guide.follow(site.ops, 'Create users', 1);
+  assert.equal(
+    await site.ops.run('dkvs set only-a-password 1 --password-file default-password'),
+    'OK\n',
+  );
   await traffic.start(site.app, (name) => PLAIN_SETTINGS[name]);
 }
 
