@@ -157,7 +157,7 @@ describe('with TLS, a slow command runs once, and moves neither leader nor gatew
 
   it('a script of seconds', () => programs.runScripts());
 
-  it('and programs get no bridge until a gateway has come without its name', async () => {
+  it('and a gateway that comes without its name is accepted at once', async () => {
     const node = cluster.atNode(await cluster.leader());
     const greet = () =>
       new Promise((resolve) => {
@@ -169,8 +169,7 @@ describe('with TLS, a slow command runs once, and moves neither leader nor gatew
         });
         socket.write(encodeGreeting({ name: 'old', number: 1 }));
       });
-    assert.deepEqual([await greet(), await greet()], ['closed', ACCEPTED]);
-    assert.match(cluster.log(await cluster.leader()), /Made the gateway at \S+ reconnect/);
+    assert.equal(await greet(), ACCEPTED);
   });
 });
 
