@@ -7,23 +7,34 @@ import { type Import, importsOf, layerOf, ROOT, type SourceFile, sourcesBelow } 
 
 const sources = sourcesBelow('src');
 
-const NODE = ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'service'];
+const NODE = [
+  'base',
+  'platform',
+  'ledger',
+  'raft',
+  'storage',
+  'kv',
+  'protocol',
+  'replica',
+  'service',
+];
 const HOSTS = ['nodejs', 'interchange', 'server', 'api', 'cli'];
 
 /** What each layer may import, types included. */
 const arrows: Record<string, readonly string[]> = {
   base: [],
   platform: ['base'],
+  ledger: ['base', 'platform'],
   raft: ['base'],
   storage: ['base', 'platform'],
   lua: ['base'],
   kv: ['base', 'lua'],
-  protocol: ['base', 'kv', 'platform', 'raft'],
-  replica: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol'],
-  service: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica'],
+  protocol: ['base', 'ledger', 'kv', 'platform', 'raft'],
+  replica: ['base', 'ledger', 'platform', 'raft', 'storage', 'kv', 'protocol'],
+  service: ['base', 'ledger', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica'],
   client: ['base', 'protocol', 'platform'],
-  gateway: ['base', 'platform', 'kv', 'protocol', 'client'],
-  backup: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
+  gateway: ['base', 'ledger', 'platform', 'kv', 'protocol', 'client'],
+  backup: ['base', 'ledger', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
   sim: [...NODE, 'client', 'gateway', 'backup'],
   // In the browser. The HTTP server delivers it.
   page: ['protocol'],
@@ -31,7 +42,7 @@ const arrows: Record<string, readonly string[]> = {
   // In the browser. Its worker runs the playground.
   'playground-page': ['playground', 'page'],
   // Only these may use Node.js.
-  nodejs: ['base', 'platform', 'protocol', 'client'],
+  nodejs: ['base', 'ledger', 'platform', 'protocol', 'client'],
   interchange: ['base', 'platform', 'kv', 'protocol', 'client', 'nodejs'],
   server: [...NODE, 'client', 'gateway', 'page', 'nodejs'],
   api: ['base', 'platform', 'protocol', 'client', 'sim', 'nodejs', 'server'],
