@@ -131,10 +131,12 @@ const fieldsOf: {
     const unreachedVoters = fields.u8(report.unreachedVoters);
     const hasYielded = fields.flag(report.hasYielded);
     const dataBytesMax = sizeOrInfinity(fields, report.dataBytesMax);
+    const headroomBytes = sizeOrInfinity(fields.since(16), report.headroomBytes);
     read.report = {
       clockMs,
       diskBytes,
       dataBytesMax,
+      headroomBytes,
       heldUs,
       syncUs,
       checkIndex,

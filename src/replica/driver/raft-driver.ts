@@ -198,7 +198,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.commits.heard(message, nowMs);
     if (message.kind === 'AppendEntriesResponse') {
       this.growth.heard(message.from, message.report.diskBytes, nowMs);
-      this.memoryLimit.heard(message.from, message.report.dataBytesMax, nowMs);
+      this.memoryLimit.heard(message.from, message.report, nowMs);
       this.preferred.heard(message, message.report, nowMs);
       this.checks.heard(message.from, message.report, nowMs);
     }
@@ -373,6 +373,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       clockMs: Math.floor(this.clock.wallMs()),
       diskBytes: headroom.usableBytes,
       dataBytesMax: this.context.memory.dataBytesMax,
+      headroomBytes: Math.max(0, this.context.memory.headroomBytes),
       heldUs,
       syncUs: Math.min(Math.round(storage.lastSyncMs * 1000), heldUs),
       checkIndex: this.checks.reportedIndex,

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/log/ids.ts';
+import type { MemberReport } from '../../protocol/peer/member-report.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { MemberReadings, SILENT_AFTER_MS } from '../member-readings.ts';
 import type { MemoryBudget } from './memory-budget.ts';
@@ -11,7 +12,8 @@ const SILENT = -1;
  *  memory. */
 const TOO_SMALL_SHARE = 1 / 3;
 
-type Own = Pick<MemoryBudget, 'dataBytesMax' | 'density' | 'limitBytes'>;
+type Own = Pick<MemoryBudget, 'dataBytesMax' | 'density' | 'headroomBytes' | 'limitBytes'>;
+type Report = Pick<MemberReport, 'dataBytesMax' | 'headroomBytes'>;
 
 /**
  * The largest data for which the voters have the memory. Each member reports its own limit
@@ -24,9 +26,11 @@ export class MemoryLimit {
   private readonly raft: Raft;
   private readonly own: Own;
   private readonly reports = new MemberReadings();
+  private readonly headrooms = new MemberReadings();
   /** When the limit was first needed. A member without a report has been silent since then. */
   private sinceMs: number | null = null;
   private bytes = Number.POSITIVE_INFINITY;
+  private headroomBytes = Number.POSITIVE_INFINITY;
   private validUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(raft: Raft, own: Own) {
@@ -34,31 +38,36 @@ export class MemoryLimit {
     this.own = own;
   }
 
-  heard(from: NodeId, dataBytesMax: number, nowMs: number): void {
-    this.reports.set(from, dataBytesMax, nowMs);
+  heard(from: NodeId, report: Report, nowMs: number): void {
+    this.reports.set(from, report.dataBytesMax, nowMs);
+    this.headrooms.set(from, report.headroomBytes, nowMs);
   }
 
   /** Forgets the reports. Members report only to their leader, so old ones may be wrong. */
   leaderChanged(): void {
     this.reports.clear();
+    this.headrooms.clear();
     this.sinceMs = null;
     this.validUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The limit for an entry that this leader appends now; Infinity: none. */
   at(nowMs: number): number {
-    if (nowMs >= this.validUntilMs) {
-      this.bytes = this.lowest(nowMs);
-      this.validUntilMs = nowMs + VALID_MS;
-    }
+    if (nowMs >= this.validUntilMs) this.findLowest(nowMs);
     return this.bytes;
+  }
+
+  /** The lowest headroom among the voters that count for the limit; at least 0. Infinity: no limit. */
+  headroomAt(nowMs: number): number {
+    if (nowMs >= this.validUntilMs) this.findLowest(nowMs);
+    return this.headroomBytes;
   }
 
   /**
    * The voters that answer must hold the data without the others. If they are not a majority, silent ones
    * count with their last report. A member that has made none counts like this node.
    */
-  private lowest(nowMs: number): number {
+  private findLowest(nowMs: number): void {
     const { id, membership, quorum } = this.raft.status;
     const own = this.own.dataBytesMax;
     const sinceMs = this.sinceMs ?? nowMs;
@@ -71,10 +80,20 @@ export class MemoryLimit {
     const limitOf = quorum.reached(own, recent) === SILENT ? last : recent;
     const ofMajority = quorum.reached(own, limitOf);
     const counts = (bytes: number) =>
-      bytes !== SILENT &&
-      ofMajority - bytes < TOO_SMALL_SHARE * this.own.limitBytes * this.own.density;
+      bytes >= ofMajority ||
+      (bytes !== SILENT &&
+        ofMajority - bytes < TOO_SMALL_SHARE * this.own.limitBytes * this.own.density);
     const voters = [...membership.voters, ...membership.outgoing];
-    const limits = voters.map((voter) => (voter === id ? own : limitOf(voter)));
-    return Math.min(ofMajority, ...limits.filter(counts));
+    const ownHeadroomBytes = Math.max(0, this.own.headroomBytes);
+    this.bytes = ofMajority;
+    this.headroomBytes = Number.POSITIVE_INFINITY;
+    this.validUntilMs = nowMs + VALID_MS;
+    for (const voter of voters) {
+      const bytes = voter === id ? own : limitOf(voter);
+      if (!counts(bytes)) continue;
+      this.bytes = Math.min(this.bytes, bytes);
+      const headroomBytes = this.headrooms.get(voter)?.value ?? ownHeadroomBytes;
+      this.headroomBytes = Math.min(this.headroomBytes, headroomBytes);
+    }
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeId } from '../../../src/base/log/ids.ts';
 import type { Collection } from '../../../src/platform/memory.ts';
+import { NO_REPORT } from '../../../src/protocol/peer/member-report.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
@@ -341,29 +342,41 @@ describe("the limit in a leader's entries", () => {
     return new MemoryLimit({ status } as unknown as Raft, {
       dataBytesMax: 500,
       density: 1,
+      headroomBytes: 90,
       limitBytes: 600,
     });
   }
 
   it('is what the fullest voter that answers can hold', () => {
     const limit = leader();
-    limit.heard(second, 520, 0);
-    limit.heard(third, 510, 0);
-    limit.heard(nodeId(4), 400, 0);
+    limit.heard(second, { ...NO_REPORT, dataBytesMax: 520 }, 0);
+    limit.heard(third, { ...NO_REPORT, dataBytesMax: 510 }, 0);
+    limit.heard(nodeId(4), { ...NO_REPORT, dataBytesMax: 400 }, 0);
     assert.equal(limit.at(0), 500, 'the leader counts, and a learner does not');
-    limit.heard(third, 380, 100);
+    limit.heard(third, { ...NO_REPORT, dataBytesMax: 380 }, 100);
     assert.equal(limit.at(100), 380);
-    limit.heard(second, 520, 2000);
+    limit.heard(second, { ...NO_REPORT, dataBytesMax: 520 }, 2000);
     assert.equal(limit.at(2000), 500);
+  });
+
+  it('comes with the lowest headroom of the voters that count', () => {
+    const limit = leader();
+    assert.equal(limit.headroomAt(0), 90, 'a member without a report counts like the leader');
+    limit.heard(second, { dataBytesMax: 500, headroomBytes: 70 }, 0);
+    limit.heard(third, { dataBytesMax: 100, headroomBytes: 5 }, 0);
+    limit.heard(nodeId(4), { dataBytesMax: 500, headroomBytes: 1 }, 0);
+    assert.equal(limit.headroomAt(100), 70, 'a far smaller voter and a learner do not count');
+    limit.heard(third, { ...NO_REPORT, dataBytesMax: 500 }, 2000);
+    assert.equal(limit.headroomAt(2000), 90, 'nor does a silent voter, or one of an older build');
   });
 
   it('ignores a voter with far less than the majority of those that answer', () => {
     const limit = leader();
     assert.equal(limit.at(0), 500);
-    limit.heard(second, 100, 0);
-    limit.heard(third, 300, 0);
+    limit.heard(second, { ...NO_REPORT, dataBytesMax: 100 }, 0);
+    limit.heard(third, { ...NO_REPORT, dataBytesMax: 300 }, 0);
     assert.equal(limit.at(100), 300);
-    limit.heard(second, 100, 2000);
+    limit.heard(second, { ...NO_REPORT, dataBytesMax: 100 }, 2000);
     assert.equal(limit.at(2000), 100);
     assert.equal(limit.at(4000), 300);
   });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../src/base/log/ids.ts';
+import { NO_REPORT } from '../../../src/protocol/peer/member-report.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
@@ -35,10 +36,11 @@ test("a leader doesn't count on the memory of a member that has never answered i
   const limit = new MemoryLimit({ status } as unknown as Raft, {
     dataBytesMax: 500,
     density: 1,
+    headroomBytes: 90,
     limitBytes: 700,
   });
-  limit.heard(small, 100, 5000);
+  limit.heard(small, { ...NO_REPORT, dataBytesMax: 100 }, 5000);
   assert.equal(limit.at(5000), 500, 'its first report may be on its way');
-  limit.heard(small, 100, 7000);
+  limit.heard(small, { ...NO_REPORT, dataBytesMax: 100 }, 7000);
   assert.equal(limit.at(7000), 100);
 });
