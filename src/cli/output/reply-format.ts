@@ -148,6 +148,13 @@ export function jsonText(value: unknown): string {
   return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field)}`).join(',')}}`;
 }
 
+/** Like `jsonText`, but in ASCII, which is safe on a terminal too. */
+export const asciiJsonText = (value: unknown): string =>
+  jsonText(value).replace(
+    /[^ -~]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+
 /**
  * A reply as one row of CSV (RFC 4180). Text is in double quotes with its bytes unchanged, numbers
  * are unquoted, missing values are empty, and arrays are flattened.

@@ -1,10 +1,11 @@
 import { bytesOf } from '../../base/bytes/bytes.ts';
 import { counted, listed } from '../../base/texts.ts';
-import { harmless, quote } from '../../nodejs/quoting.ts';
+import { harmless } from '../../nodejs/quoting.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { type Load, leadingRows } from '../../protocol/top.ts';
 import { type Io, paint } from '../output/io.ts';
-import { jsonText } from '../output/reply-format.ts';
+import { fitted, widthOf, word } from '../output/names.ts';
+import { asciiJsonText } from '../output/reply-format.ts';
 import type { ClusterLoad } from './cluster-load.ts';
 
 /** The lines besides the rows and the notes on members: the summary, and two for each table. */
@@ -23,24 +24,6 @@ export function short(value: number): string {
   const power = [0, 1, 2, 3].find((one) => value < 999.5 * 1000 ** one) ?? 4;
   const scaled = value / 1000 ** power;
   return power === 0 ? scaled.toFixed(0) : scaled.toFixed(scaled < 99.95 ? 1 : 0) + ' kMGT'[power];
-}
-
-/** A client's byte string as one word that can't control the terminal. */
-const word = (text: string): string => (/^[!#-~]+$/.test(text) ? text : quote(bytesOf(text)));
-
-/** The most columns that a text takes. East Asian characters and emoji take two. */
-const widthOf = (text: string): number =>
-  [...text].reduce((sum, char) => sum + (char < '\u1100' || char === '…' ? 1 : 2), 0);
-
-/** Shortens a text in its middle, because names often differ only at their ends. */
-function fitted(text: string, width: number): string {
-  if (widthOf(text) <= width) return text;
-  const chars = [...text];
-  for (let kept = Math.min(width, chars.length) - 1; ; kept--) {
-    const tail = chars.slice(chars.length - (kept >> 1));
-    const shortened = [...chars.slice(0, kept - tail.length), '…', ...tail].join('');
-    if (widthOf(shortened) <= width) return shortened;
-  }
 }
 
 /**
@@ -125,7 +108,7 @@ export function topJson(load: ClusterLoad, rowsMax: number): string {
   });
   const table = <Row extends Load>(rows: readonly Row[], fieldsOf: (row: Row) => object) =>
     leadingRows(rows, rowsMax).map((row) => ({ ...fieldsOf(row), ...ratesOf(row) }));
-  const json = jsonText({
+  return asciiJsonText({
     nodes: load.nodes,
     total: { connections: load.total.connections, ...ratesOf(load.total) },
     programs: table(load.programs, (row) => ({
@@ -138,8 +121,4 @@ export function topJson(load: ClusterLoad, rowsMax: number): string {
     commands: table(load.commands, ({ name }) => ({ name: commandName(name) })),
     keys: table(load.keys, ({ database, key }) => ({ database, key: bytesOf(key) })),
   });
-  return json.replace(
-    /[^ -~]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }

@@ -17,7 +17,7 @@ import type { Measurement, Sample } from '../../load/measurements.ts';
 import { Ranking, Tally, weightOf } from '../../load/ranking.ts';
 import { AwaitedReply } from '../../requests/awaited-reply.ts';
 import { asciiJson } from '../../timing/explanation.ts';
-import { addressOf } from '../gateway/program-address.ts';
+import { programOf } from '../gateway/program-address.ts';
 
 /** Each one costs memory, and some time for every command. */
 const MEASUREMENTS_MAX = 8;
@@ -120,25 +120,13 @@ class TopMeasurement implements Measurement {
       inBytes: now.inBytes - account.inBytes,
       outBytes: now.outBytes - account.outBytes,
     };
-    const program = this.programOf(client);
+    const program = programOf(client, this.services.gateways);
     const row = this.programs.rowOf(programId(program));
     row.add(load);
     this.total.connections += connections;
     if (weightOf(load) <= row.busiest) return;
     row.busiest = weightOf(load);
     row.program = program;
-  }
-
-  private programOf(client: MeasuredClient): Program {
-    const { gateway, identity, settings, remote } = client;
-    const { host, port } = addressOf(client);
-    return {
-      user: client.isInternal ? '' : identity.name,
-      name: settings.name || (settings.libraryName && `(${settings.libraryName})`),
-      host,
-      gateway: gateway === null ? null : this.services.gateways.nameAt(remote),
-      port,
-    };
   }
 
   stop(): void {

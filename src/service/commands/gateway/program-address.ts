@@ -1,5 +1,7 @@
 import { type Address, formatAddress } from '../../../platform/network.ts';
 import { UNIX_HOST } from '../../../protocol/gateway-introduction.ts';
+import type { Program } from '../../../protocol/top.ts';
+import type { Gateways } from '../../gateway/gateways.ts';
 import type { MeasuredClient } from '../../load/measured-client.ts';
 
 // The address under which CLIENT and SLOWLOG know a client. For a gateway's client it is that of the
@@ -34,3 +36,16 @@ export function addressShownTo(caller: Addressed, client: Addressed): string {
 
 export const hasAddress = (caller: Addressed, client: Addressed, address: string): boolean =>
   address === addressShownTo(caller, client) || address === formatAddress(addressOf(client));
+
+/** The program to which a connection belongs. */
+export function programOf(client: MeasuredClient, gateways: Pick<Gateways, 'nameAt'>): Program {
+  const { gateway, identity, settings, remote } = client;
+  const { host, port } = addressOf(client);
+  return {
+    user: client.isInternal ? '' : identity.name,
+    name: settings.name || (settings.libraryName && `(${settings.libraryName})`),
+    host,
+    gateway: gateway === null ? null : gateways.nameAt(remote),
+    port,
+  };
+}
