@@ -14,7 +14,6 @@ import type { CommandEntry, EntryScope } from './entry-scope.ts';
 import { NO_EXPIRY } from './memory/cells.ts';
 import type { Keyspace } from './memory/keyspace.ts';
 import type { KeptItem } from './memory/keyspace-parts.ts';
-import { passingCopy } from './memory/spare-buffers.ts';
 import type { ValueEdit } from './memory/value-edit.ts';
 import type { ClusterState, ReplicatedState } from './replicated-state.ts';
 import type { Rules } from './rules.ts';
@@ -148,6 +147,13 @@ export class CommandContext {
     return own !== undefined && typeName(own) !== typeName(type);
   }
 
+  /** A key's string, without a copy; undefined for a collection. The caller counts the bytes that it
+   *  reads. */
+  stringOf(key: Uint8Array): Uint8Array | undefined {
+    const item = this.scope.keyspace.get(key);
+    return item?.type === ValueType.String ? item.valueBytes : undefined;
+  }
+
   /** When the key expires, in ms since 1970; null if it doesn't exist or has no TTL. */
   expiryOf(key: Uint8Array): number | null {
     const expiresAtMs = this.scope.keyspace.get(key)?.expiresAtMs ?? NO_EXPIRY;
@@ -193,13 +199,12 @@ export class CommandContext {
     return { type, count };
   }
 
-  /** A copy of a key's value and expiry time, for RENAME and COPY. The key must exist. The copy of a
-   *  string is valid until the next call. */
+  /** A copy of a key's value and expiry time, for RENAME and COPY. The key must exist. A string isn't
+   *  copied, so it is valid until the key changes. */
   copyOf(key: Uint8Array): KeptItem {
     const item = this.scope.keyspace.itemOf(key)!;
     if (item.large !== null) this.treeContext.protect();
-    const { type, value } = item;
-    return { ...item, value: type === ValueType.String ? passingCopy(value) : value.slice() };
+    return item.type === ValueType.String ? item : { ...item, value: item.value.slice() };
   }
 
   // Writing keys.
@@ -281,6 +286,16 @@ export class CommandContext {
   put(key: Uint8Array, value: TypedValue, expiresAtMs: number): void {
     if (value.type !== ValueType.String) this.scope.keyspace.retireValue(key);
     this.writer.put(key, value, expiresAtMs);
+  }
+
+  /** Deletes a key, which must exist. @param put must `put` the item under a different key or database */
+  move(key: Uint8Array, put: (item: KeptItem) => void): void {
+    this.spendOnCell(key);
+    const item = this.copyOf(key);
+    this.writer.move(key, () => {
+      this.delete(key);
+      put(item);
+    });
   }
 
   /** Changes the expiry time of a key, and its revision. If the expiry time has passed, the key is

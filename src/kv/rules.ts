@@ -88,6 +88,9 @@ const rules = {
   costs: COSTS,
   /** The work of EXPIRE and PERSIST doesn't depend on the length of a string. */
   expiriesInPlace: true,
+  /** An edit of a long string, or a condition on it, costs only the bytes that it changes or compares:
+   *  in counted work, the history (changes/loans.ts) and the state's hash (memory/word-sum.ts). */
+  editsCostTheirSize: true,
   /** The most bytes that BITOP combines, besides the limit on work. */
   combinedBytesMax: Number.POSITIVE_INFINITY,
   /** XREADGROUP stores its streams after it has read all of them, so that limits apply to all. */

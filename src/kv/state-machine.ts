@@ -15,6 +15,7 @@ import type { Account } from './access/users.ts';
 import { belowCeiling, mayOutgrow } from './ceiling.ts';
 import type { ChangeRecorder } from './changes/change-recorder.ts';
 import { KeyWriter } from './changes/key-writer.ts';
+import { recallAll } from './changes/lending.ts';
 import { CommandContext } from './command-context.ts';
 import {
   type CommandSession,
@@ -136,6 +137,8 @@ export class StateMachine extends StateView {
   dropKeys(hashKey: HashKey): void {
     const { clockMs, featureLevel, lastApplied, parts, revision } = this.state;
     const hash = this.hash();
+    recallAll(this.state, null);
+    parts.history.settle(revision);
     const databases = new Databases(hashKey);
     this.hashBeforeDrop = hash;
     this.takeOver({ databases, revision, featureLevel, clockMs, parts, hash }, lastApplied);

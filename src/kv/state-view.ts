@@ -252,7 +252,7 @@ export abstract class StateView {
     database = 0,
     filter: KeyFilter | null = null,
   ): Changes {
-    const { revision, parts } = this.state;
+    const { databases, revision, parts } = this.state;
     return parts.history.read(
       prefix,
       from,
@@ -262,6 +262,7 @@ export abstract class StateView {
       scanBytesMax,
       database,
       filter,
+      databases.lender,
     );
   }
 
@@ -327,7 +328,7 @@ export abstract class StateView {
 
   /** The cost of all commands since the start, in the units of kv/work.ts. */
   get work(): number {
-    return this.state.work.total;
+    return this.state.work.total - this.state.work.spared;
   }
 
   /** Adds to `work` the cost of something that an entry causes outside of the state machine. */

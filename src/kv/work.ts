@@ -40,6 +40,8 @@ export class Work {
   whileBusy: () => void = () => {};
   /** The cost of everything since this node started. Not part of the state. */
   total = 0;
+  /** The part of `total` that this node was able to avoid. */
+  spared = 0;
   costs: Costs = COSTS;
   /** The most work that one entry may do; Infinity below feature level 8. */
   private entryMax = NEVER;

@@ -56,6 +56,8 @@ export const LEVEL_WITH = {
   orderedSessions: 13,
   /** The setting `timeout` closes idle clients. */
   idleTimeout: 15,
+  /** A snapshot can mark a string whose hash is a sum (kv/memory/word-sum.ts). */
+  summedStrings: 16,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

@@ -1,10 +1,10 @@
 import {
+  ByteWriter,
   byteString,
   copyBytes,
   EMPTY_BYTES,
   readU32,
   readU64,
-  viewOf,
   writeU64,
 } from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
@@ -12,8 +12,19 @@ import { type Revision, revision } from '../../base/log/ids.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { bytesOfClass, sizeClassOf } from '../memory/size-classes.ts';
 import { SpareBuffers } from '../memory/spare-buffers.ts';
-import { murmur3 } from '../murmur3.ts';
+import type { ValueEdit } from '../memory/value-edit.ts';
 import type { Savepoint } from '../savepoint.ts';
+import { BLOCK_BYTES, Block } from './history-block.ts';
+import {
+  isLentRecord,
+  type LentChange,
+  type LentRecord,
+  lentChange,
+  loanIdAt,
+  versionsOf,
+  writeLent,
+} from './lent-changes.ts';
+import { type Lender, type LendingKey, type Loan, Loans } from './loans.ts';
 
 /**
  * What happened to a key. `expire`: only its expiry time has changed. `expired`: it was removed because
@@ -22,7 +33,16 @@ import type { Savepoint } from '../savepoint.ts';
  */
 export type ChangeKind = (typeof KINDS)[number];
 /** The kinds of changes, in the order of their codes. */
-export const KINDS = ['set', 'expire', 'del', 'expired', 'flushall', 'update', 'flushall'] as const;
+export const KINDS = [
+  'set',
+  'expire',
+  'del',
+  'expired',
+  'flushall',
+  'update',
+  'flushall',
+  'set',
+] as const;
 export const SET = 0;
 export const EXPIRE = 1;
 export const DEL = 2;
@@ -32,6 +52,8 @@ export const FLUSHALL = 4;
 export const UPDATE = 5;
 /** To the readers of its database, FLUSHDB looks like FLUSHALL. It needs feature level 9. */
 export const FLUSHDB = 6;
+/** A SET whose record borrows the value (loans.ts). It needs feature level 16. */
+const LENT = 7;
 type KeyCode = typeof SET | typeof EXPIRE | typeof DEL | typeof EXPIRED | typeof UPDATE;
 export type ChangeCode = KeyCode | typeof FLUSHALL | typeof FLUSHDB;
 
@@ -62,6 +84,9 @@ export type Visit = { readonly next: number; readonly bytes: number } | { readon
 
 /** Reads more of the change whose key a `KeyVisitor` has got. */
 export const visited = {
+  /** Whether only `History.read` can provide the value of the change. */
+  isLent: (bytes: Uint8Array, keyFrom: number): boolean =>
+    codeAt(bytes, keyFrom - HEAD_BYTES) === LENT,
   change: (bytes: Uint8Array, keyFrom: number): Change => changeAt(bytes, keyFrom - HEAD_BYTES),
   database: (bytes: Uint8Array, keyFrom: number): number =>
     bytes[keyFrom - HEAD_BYTES + KIND_AT]! >> DATABASE_SHIFT,
@@ -73,9 +98,13 @@ export const visited = {
 /** The result of a read: the next changes, or the oldest revision that is left if the requested one was
  *  dropped. `isCut`: the limit on the search has ended it, not a further change or the end of the
  *  history. */
-export type Changes =
-  | { readonly changes: readonly Change[]; readonly next: Revision; readonly isCut?: true }
-  | { readonly begin: Revision };
+export type Changes = Page | { readonly begin: Revision };
+
+interface Page {
+  readonly changes: readonly Change[];
+  readonly next: Revision;
+  readonly isCut?: true;
+}
 
 /*
  * A record: revision u64 · code and database u8 · key length u32 · value length u32 · key · value
@@ -87,7 +116,6 @@ const VALUE_LENGTH_AT = 13;
 const HEAD_BYTES = 17;
 const WORD = 2 ** 32;
 
-const BLOCK_BYTES = 64 * 1024;
 /** The initial size of the first block. It starts small and grows, because many histories are short. */
 const FIRST_BLOCK_BYTES = 1024;
 /** A full history drops this share of its records at once, which costs less than dropping them one by
@@ -96,49 +124,6 @@ const DROPPED_SHARE = 1 / 8;
 
 /** The blocks that are dropped at once become the next ones. */
 const SPARE_BLOCKS = 20;
-
-/** A buffer of consecutive records. No record spans two blocks. */
-class Block {
-  bytes: Uint8Array;
-  view: DataView;
-  end: number;
-  /** The revision of the last record. */
-  last = 0;
-  /** Whether a snapshot may be using its memory, which therefore can't be reused. */
-  isShared = false;
-  /** The last check for memory corruption (`reread`) hashed the bytes before this position. */
-  private readTo = 0;
-  private hash = 0;
-
-  constructor(bytes: Uint8Array, end = 0) {
-    this.bytes = bytes;
-    this.view = viewOf(bytes);
-    this.end = end;
-  }
-
-  /** Checks that the bytes hashed by the previous call are unchanged, then hashes all bytes for the next
-   *  call. */
-  reread(findings: RereadFindings): void {
-    const { bytes, end, readTo } = this;
-    if (readTo > 0) findings.compare(murmur3(bytes, 0, readTo, 0), this.hash);
-    this.hash = murmur3(bytes, 0, end, 0);
-    this.readTo = end;
-  }
-
-  /** Gives up its memory, and is empty from now on. */
-  release(spares: SpareBuffers): void {
-    if (!this.isShared && this.bytes.length >= BLOCK_BYTES) spares.release(this.bytes.buffer);
-    this.end = 0;
-    this.readTo = 0;
-  }
-
-  grow(length: number): void {
-    const grown = new Uint8Array(length);
-    grown.set(this.bytes.subarray(0, this.end));
-    this.bytes = grown;
-    this.view = viewOf(grown);
-  }
-}
 
 /**
  * The change feed: the latest changes of keys, in order. It is part of the state. When it is full, the
@@ -151,7 +136,10 @@ export class History {
   private readonly spares = new SpareBuffers(SPARE_BLOCKS);
   /** The oldest record is at this place in the first block. */
   private startAt = 0;
-  bytes = 0;
+  /** The size of the records. */
+  private recordedBytes = 0;
+  private currentLoans = new Loans();
+  private readonly lent = new ByteWriter();
   /** The size of the history when the current entry began. */
   private settledBytes = 0;
   /** Whether the current entry alone has more changes than the history can keep. */
@@ -161,6 +149,14 @@ export class History {
 
   constructor(bytesMax = defaultLimits.historyBytesMax) {
     this.bytesMax = bytesMax;
+  }
+
+  get bytes(): number {
+    return this.recordedBytes + this.currentLoans.bytes;
+  }
+
+  get loans(): Pick<Loans, 'hasOpen' | 'ofKey' | 'openIn' | 'encode'> {
+    return this.currentLoans;
   }
 
   get isRecording(): boolean {
@@ -179,7 +175,7 @@ export class History {
 
   /** Adds a record. It copies the key and the value, which can be parts of larger arrays. */
   append(
-    code: ChangeCode,
+    code: ChangeCode | typeof LENT,
     at: Revision,
     key: Uint8Array,
     keyFrom: number,
@@ -208,8 +204,37 @@ export class History {
     }
     block.last = at;
     block.end += length;
-    this.bytes += length;
-    this.isTooMuch = this.bytes - this.settledBytes > this.bytesMax;
+    this.recordedBytes += length;
+    // The copy of a recalled value belongs to the revision of its last record, and is dropped with that.
+    this.isTooMuch = this.bytes - this.currentLoans.copiedBytes - this.settledBytes > this.bytesMax;
+  }
+
+  /**
+   * Adds the record of a SET that borrows its value from the key (loans.ts).
+   * @param loan the loan that the change continues; null for a new one
+   * @param before the value of that loan before the edit
+   */
+  borrow(
+    at: Revision,
+    { key, database, serial }: LendingKey,
+    { length, patches }: ValueEdit,
+    loan: Loan | null = null,
+    before: Uint8Array = EMPTY_BYTES,
+  ): void {
+    if (this.isTooMuch || !this.isRecording) return;
+    const { lent } = this;
+    lent.clear();
+    writeLent(lent, this.currentLoans.borrow(loan, at, database, serial), length, before, patches);
+    this.append(LENT, at, key, 0, key.length, lent.bytes, 0, lent.length, database);
+    if (lent.length > BLOCK_BYTES) lent.bytes = EMPTY_BYTES;
+  }
+
+  /** Ends the loan of a value that is about to be replaced or deleted. @returns the bytes copied */
+  recall(loan: Loan, value: Uint8Array | null): number {
+    const { currentLoans: loans, isTooMuch } = this;
+    const fits = value !== null && !isTooMuch && loans.copiedBytes + value.length <= this.bytesMax;
+    loans.recall(loan, fits ? value : null);
+    return fits ? value.length : 0;
   }
 
   /** Returns the last block with room for this many bytes more. */
@@ -234,7 +259,8 @@ export class History {
    * @param last the revision of the state
    */
   settle(last: Revision): void {
-    if (this.bytes > this.bytesMax) this.dropOld(last);
+    this.currentLoans.settle();
+    if (this.isTooMuch || this.bytes > this.bytesMax) this.dropOld(last);
     this.settledBytes = this.bytes;
   }
 
@@ -243,26 +269,28 @@ export class History {
       this.isTooMuch = false;
       this.blocks = [];
       this.startAt = 0;
-      this.bytes = 0;
+      this.recordedBytes = 0;
+      this.currentLoans = new Loans();
       this.beginning = last + 1;
       return;
     }
     const target = this.bytesMax * (1 - DROPPED_SHARE);
-    while (this.bytes > target) {
+    while (this.recordedBytes > 0 && this.bytes > target) {
       const [first] = this.blocks as [Block];
       const firstBytes = first.end - this.startAt;
       // If the history is still too long without this block, all revisions in the block are dropped.
-      if (this.bytes - firstBytes > target) {
-        this.bytes -= firstBytes;
+      if (this.currentLoans.isEmpty && this.bytes - firstBytes > target) {
+        this.recordedBytes -= firstBytes;
         this.dropBlock();
         this.dropRevision(first.last);
       } else this.dropRevision(this.oldest);
     }
+    this.currentLoans.renumber();
   }
 
   /** Drops the oldest records up to this revision. */
   private dropRevision(last: number): void {
-    while (this.bytes > 0 && this.oldest <= last) this.dropFirst();
+    while (this.recordedBytes > 0 && this.oldest <= last) this.dropFirst();
     this.beginning = last + 1;
   }
 
@@ -273,7 +301,12 @@ export class History {
   private dropFirst(): void {
     const [first] = this.blocks as [Block];
     const length = recordBytes(first.bytes, this.startAt);
-    this.bytes -= length;
+    if (codeAt(first.bytes, this.startAt) === LENT)
+      this.currentLoans.drop(
+        loanIdAt(first.bytes, valueAt(first.bytes, this.startAt)),
+        this.oldest,
+      );
+    this.recordedBytes -= length;
     this.startAt += length;
     if (this.startAt < first.end) return;
     this.dropBlock();
@@ -285,13 +318,15 @@ export class History {
   }
 
   savepoint(): Savepoint {
-    const { bytes, isTooMuch } = this;
+    const { recordedBytes, isTooMuch } = this;
+    const { mark } = this.currentLoans;
     const { length } = this.blocks;
     const { end, last } = this.blocks.at(-1) ?? { end: 0, last: 0 };
     const rollBack = () => {
       while (this.blocks.length > length) this.blocks.pop()!.release(this.spares);
       if (length > 0) Object.assign(this.blocks[length - 1]!, { end, last });
-      this.bytes = bytes;
+      this.currentLoans.rollBack(mark);
+      this.recordedBytes = recordedBytes;
       this.isTooMuch = isTooMuch;
     };
     return { rollBack };
@@ -304,6 +339,7 @@ export class History {
    * @param scanBytesMax the search ends after this many bytes of the history, even if it has found
    *   nothing
    * @param filter leaves keys out, as if they had another prefix
+   * @param lender provides the values that the records have borrowed
    * @returns the changes, and in `next` the revision to continue from
    */
   read(
@@ -315,9 +351,13 @@ export class History {
     scanBytesMax = Number.POSITIVE_INFINITY,
     database = 0,
     filter: KeyFilter | null = null,
+    lender: Lender = () => null,
   ): Changes {
     if (from < this.beginning) return { begin: this.firstRevision(last) };
     const changes: Change[] = [];
+    const lent: LentChange[] = [];
+    const page = (end: Omit<Page, 'changes'>) =>
+      lent.length === 0 ? { changes, ...end } : this.withValues({ changes, ...end }, lent, lender);
     let bytes = 0;
     let scannedBytes = 0;
     let scannedTo = from;
@@ -328,14 +368,18 @@ export class History {
         const revisionHere = readU64(block.bytes, at);
         if (revisionHere > scannedTo) {
           if (scannedBytes >= scanBytesMax)
-            return { changes, next: revision(revisionHere), isCut: true };
+            return page({ next: revision(revisionHere), isCut: true });
           scannedTo = revisionHere;
         }
         if (revisionHere >= from) scannedBytes += length;
         if (revisionHere >= from && matches(block.bytes, at, prefix, database, filter)) {
           const isNew = changes.length > 0 && revisionHere > changes.at(-1)!.revision;
           if (isNew && (changes.length >= countMax || bytes >= bytesMax)) {
-            return { changes, next: revision(revisionHere) };
+            return page({ next: revision(revisionHere) });
+          }
+          if (codeAt(block.bytes, at) === LENT) {
+            lent.push(lentChange(lentRecordAt(block.bytes, at), revisionHere, changes.length));
+            bytes += lent.at(-1)!.length;
           }
           changes.push(changeAt(block.bytes, at));
           bytes += length;
@@ -343,7 +387,35 @@ export class History {
         at += length;
       }
     }
-    return { changes, next: revision(Math.max(from, last + 1)) };
+    return page({ next: revision(Math.max(from, last + 1)) });
+  }
+
+  /** Completes the changes of a page that have borrowed their values. The page ends before a gap. */
+  private withValues(page: Page, lent: readonly LentChange[], lender: Lender): Changes {
+    const { bytesMax, currentLoans: loans } = this;
+    const recordsOf = (ids: readonly number[]) => this.recordsOf(ids, lent[0]!.revision);
+    const { values, gap } = versionsOf(lent, { bytesMax, loans, lender, recordsOf });
+    if (gap?.from === page.changes[0]!.revision) return { begin: revision(gap.next) };
+    const changes = page.changes
+      .map((change, at) => (values.has(at) ? { ...change, value: values.get(at)! } : change))
+      .filter(({ kind, value }) => kind !== 'set' || value !== null);
+    if (gap === null) return { ...page, changes };
+    return { changes: changes.filter((one) => one.revision < gap.from), next: revision(gap.from) };
+  }
+
+  /** Finds the records of some loans, at least those from a revision on. */
+  private recordsOf(ids: readonly number[], from: number): ReadonlyMap<number, LentRecord[]> {
+    const found = new Map(ids.map((id) => [id, [] as LentRecord[]]));
+    const last = ids.reduce((max, id) => Math.max(max, this.currentLoans.get(id)!.last), 0);
+    for (let b = this.blockOf(from); b < this.blocks.length; b++) {
+      const { bytes, end } = this.blocks[b]!;
+      for (let at = b === 0 ? this.startAt : 0; at < end; at += recordBytes(bytes, at)) {
+        if (readU64(bytes, at) > last) return found;
+        if (codeAt(bytes, at) === LENT)
+          found.get(loanIdAt(bytes, valueAt(bytes, at)))?.push(lentRecordAt(bytes, at));
+      }
+    }
+    return found;
   }
 
   /**
@@ -377,6 +449,7 @@ export class History {
       block.reread(findings);
       yield 2 * block.end;
     }
+    yield* this.currentLoans.reread(findings);
   }
 
   /** The index of the block at which a search for this revision can start. */
@@ -406,9 +479,10 @@ export class History {
 
   /**
    * Restores a history from the chunks that `encode` returned, and takes ownership of them.
+   * @param loans those of the same snapshot
    * @returns null if they are malformed
    */
-  static decode(chunks: readonly Uint8Array[]): History | null {
+  static decode(chunks: readonly Uint8Array[], loans = new Loans()): History | null {
     const [head, ...records] = chunks;
     const history = new History();
     if (head === undefined) return history;
@@ -423,8 +497,9 @@ export class History {
         block.isShared = true;
         history.blocks.push(block);
       }
-      history.bytes += bytes.length;
+      history.recordedBytes += bytes.length;
     }
+    history.currentLoans = loans;
     history.settledBytes = history.bytes;
     return history;
   }
@@ -454,6 +529,7 @@ export class HistoryCheck {
       const isWhole = bytes.length - at >= HEAD_BYTES;
       const next = isWhole ? at + recordBytes(bytes, at) : Number.POSITIVE_INFINITY;
       if (next > bytes.length || KINDS[codeAt(bytes, at)] === undefined) return false;
+      if (codeAt(bytes, at) === LENT && !isLentRecord(lentRecordAt(bytes, at))) return false;
       const own = readU64(bytes, at);
       if (own < this.last || !Number.isSafeInteger(own)) return false;
       this.last = own;
@@ -465,6 +541,15 @@ export class HistoryCheck {
 
 const recordBytes = (bytes: Uint8Array, at: number): number =>
   HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT) + readU32(bytes, at + VALUE_LENGTH_AT);
+
+const valueAt = (bytes: Uint8Array, at: number): number =>
+  at + HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT);
+
+const lentRecordAt = (bytes: Uint8Array, at: number): LentRecord => ({
+  bytes,
+  from: valueAt(bytes, at),
+  to: at + recordBytes(bytes, at),
+});
 
 const codeAt = (bytes: Uint8Array, at: number): number =>
   bytes[at + KIND_AT]! % (1 << DATABASE_SHIFT);
@@ -496,7 +581,7 @@ function matches(
 
 function changeAt(bytes: Uint8Array, at: number): Change {
   const code = codeAt(bytes, at);
-  const keyTo = at + HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT);
+  const keyTo = valueAt(bytes, at);
   const valueTo = keyTo + readU32(bytes, at + VALUE_LENGTH_AT);
   const type = code === UPDATE ? { type: byteString(bytes, keyTo, valueTo) } : {};
   return {

@@ -24,6 +24,8 @@ export class ReusedKeyChange {
   edit: ValueEdit | null = null;
   /** Whether a long value may be hashed later (memory/pending-hashes.ts). */
   isHashedLater = false;
+  /** Whether the history may borrow the value of a SET that is no edit (loans.ts). */
+  mayLend = false;
   // These describe the collection of an UPDATE: see `Keyspace.set`.
   type: ValueType = ValueType.String;
   large: LargeCollection | null = null;
@@ -77,6 +79,7 @@ export class ReusedKeyChange {
     this.type = type;
     this.large = large;
     this.isHashedLater = type === ValueType.String;
+    this.mayLend = type === ValueType.String;
     return this;
   }
 
@@ -87,6 +90,7 @@ export class ReusedKeyChange {
     this.valueFrom = 0;
     this.edit = null;
     this.isHashedLater = false;
+    this.mayLend = false;
     this.type = ValueType.String;
     this.large = null;
   }

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import type { Revision } from '../../base/log/ids.ts';
-import { typeWord } from '../collections/value-type.ts';
+import { typeWord, ValueType } from '../collections/value-type.ts';
 import type { EntryScope } from '../entry-scope.ts';
 import { NO_EXPIRY } from '../memory/cells.ts';
 import type { Keyspace } from '../memory/keyspace.ts';
@@ -12,6 +12,8 @@ import { EventPublisher } from './event-publisher.ts';
 import { type ChangeCode, EXPIRE, EXPIRED, FLUSHALL, FLUSHDB, SET, UPDATE } from './history.ts';
 import { type KeyChange, ReusedKeyChange, type TypedValue } from './key-change.ts';
 import { PLAIN_EVENTS } from './key-events.ts';
+import { isLent, recall, recallAll } from './lending.ts';
+import type { Loan } from './loans.ts';
 
 /** The cost of a change of a key, besides its bytes. */
 const CHANGE_UNITS = 1;
@@ -32,6 +34,8 @@ export class KeyWriter {
   private readonly entry: EntryScope;
   private readonly observers: Observers;
   private readonly next = new ReusedKeyChange();
+  /** During `move`, the loan that passes from the old key to the new one. */
+  private movingLoan: Loan | null = null;
 
   constructor(state: ReplicatedState, entry: EntryScope, observers: Observers) {
     this.state = state;
@@ -57,8 +61,18 @@ export class KeyWriter {
     else {
       const value = new Uint8Array(edit.length);
       applyEdit(edit, value, 0, edit.length);
-      this.change(this.next.ofString(key, value, expiresAtMs));
+      this.change(
+        this.next.ofValue(key, { value, type: ValueType.String, large: null }, expiresAtMs),
+      );
     }
+  }
+
+  /** Runs an action that deletes a key, and then `put`s its value, which it may read from the old cell. */
+  move(key: Uint8Array, action: () => void): void {
+    const { keyspace } = this.entry;
+    this.movingLoan = this.state.parts.history.loans.ofKey(keyspace.storedItem(key)!.serial);
+    keyspace.keepingDeleted(action);
+    this.movingLoan = null;
   }
 
   /** Applies a SET without options, whose value follows its key in the record. It creates no object. */
@@ -107,13 +121,22 @@ export class KeyWriter {
     const typeBefore = hasEvents ? keyspace.typeOf(change.key) : undefined;
     this.store(change, keyspace, at);
     this.observers.notice(change, keyspace.database, events.names);
-    const bytes = change.keyTo - change.keyFrom + change.valueBytes.length - change.valueFrom;
     const growth = keyspace.dataBytes - dataBytes;
+    const bytes = change.keyTo - change.keyFrom + this.writtenBytes(change, growth);
     state.work.measureStored(bytes, growth, CHANGE_UNITS);
-    if (undo !== null)
-      this.spendOnUndo(change.isFlush, undo.bytes - keptBytes + Math.min(0, growth));
+    if (undo !== null) this.spendOnUndo(change, undo.bytes - keptBytes + Math.min(0, growth));
     if (hasEvents) events.notifyChange(change, typeBefore);
     this.next.release();
+  }
+
+  /** How many bytes of its value a change pays for. */
+  private writtenBytes({ edit, valueBytes, valueFrom }: KeyChange, growth: number): number {
+    if (edit === null || growth < 0 || !isLent(this.state, edit))
+      return valueBytes.length - valueFrom;
+    return Math.max(
+      growth,
+      edit.patches.reduce((sum, { bytes }) => sum + bytes.length, 0),
+    );
   }
 
   /** Changes the keyspace, the revisions of missing keys, and the history. */
@@ -122,10 +145,19 @@ export class KeyWriter {
     const { code, keyBytes: key, keyFrom, keyTo, valueFrom } = change;
     const { history, removals } = state.parts;
     const { database } = keyspace;
+    if (change.edit !== null && isLent(state, change.edit)) {
+      this.lendEdit(change, change.edit, keyspace, at);
+      entry.forgetUpdate(this.storeString(change, keyspace, at));
+      return;
+    }
+    if (history.loans.hasOpen && code !== EXPIRE) this.recallBefore(change, keyspace);
     switch (code) {
-      case SET:
-        entry.forgetUpdate(this.storeString(change, keyspace, at));
+      case SET: {
+        const serial = this.storeString(change, keyspace, at);
+        entry.forgetUpdate(serial);
+        if (change.mayLend && this.lendWhole(change, database, serial, at)) return;
         break;
+      }
       case UPDATE:
         this.storeCollection(change, keyspace, at);
         return;
@@ -149,6 +181,45 @@ export class KeyWriter {
     history.append(code, at, key, keyFrom, keyTo, value, valueFrom, value.length, database);
   }
 
+  /** Records an edit that is about to be made. */
+  private lendEdit({ key }: KeyChange, edit: ValueEdit, keyspace: Keyspace, at: Revision): void {
+    const { history } = this.state.parts;
+    const { serial, valueBytes } = keyspace.storedItem(key)!;
+    const lending = { key, database: keyspace.database, serial };
+    const loan = history.loans.ofKey(serial);
+    if (loan !== null && edit.length >= valueBytes.length) {
+      history.borrow(at, lending, edit, loan, valueBytes);
+      return;
+    }
+    if (loan !== null) recall(this.state, loan);
+    history.borrow(at, lending, edit);
+  }
+
+  /** Records a new value that has been stored. @returns false if it is too short to be lent */
+  private lendWhole(
+    { key, value }: KeyChange,
+    database: number,
+    serial: number,
+    at: Revision,
+  ): boolean {
+    const edit = { length: value.length, patches: [] };
+    if (!isLent(this.state, edit)) return false;
+    this.state.parts.history.borrow(at, { key, database, serial }, edit, this.movingLoan);
+    return true;
+  }
+
+  /** Recalls the values that a change is about to replace or delete. */
+  private recallBefore(change: KeyChange, keyspace: Keyspace): void {
+    const { state } = this;
+    if (change.isFlush) {
+      recallAll(state, change.code === FLUSHDB ? keyspace.database : null);
+      return;
+    }
+    const item = keyspace.storedItem(change.keyBytes, change.keyFrom, change.keyTo);
+    const loan = item === undefined ? null : state.parts.history.loans.ofKey(item.serial);
+    if (loan !== null && loan !== this.movingLoan) recall(state, loan);
+  }
+
   /** An edit has its whole value afterwards, like any SET. @returns the serial of the key */
   private storeString(change: KeyChange, keyspace: Keyspace, at: Revision): number {
     const { keyBytes, keyFrom, keyTo, valueBytes, valueFrom, expiresAtMs, edit, type } = change;
@@ -166,7 +237,13 @@ export class KeyWriter {
         null,
         change.isHashedLater,
       );
-    const item = keyspace.edit(keyBytes, edit, at, expiresAtMs);
+    const item = keyspace.edit(
+      keyBytes,
+      edit,
+      at,
+      expiresAtMs,
+      this.state.rules.editsCostTheirSize,
+    );
     this.next.valueBytes = item.valueBytes;
     return item.serial;
   }
@@ -196,8 +273,14 @@ export class KeyWriter {
   }
 
   /** @param doubledBytes how much of the key is in memory twice until the savepoint ends */
-  private spendOnUndo(isFlush: boolean, doubledBytes: number): void {
-    if (this.entry.runsScript) this.state.work.estimate(isFlush ? CLEARED_UNITS : KEPT_UNITS);
-    if (doubledBytes > 0) this.state.work.estimate(doubledBytes * DOUBLED_BYTE_UNITS);
+  private spendOnUndo({ code, edit, isFlush }: KeyChange, doubledBytes: number): void {
+    const { rules, work } = this.state;
+    if (this.entry.runsScript) work.estimate(isFlush ? CLEARED_UNITS : KEPT_UNITS);
+    if (doubledBytes <= 0) return;
+    const units = doubledBytes * DOUBLED_BYTE_UNITS;
+    work.estimate(units);
+    // The count allows for a copy, but a small edit rarely needs one, so it shouldn't hasten a snapshot.
+    const isInPlace = edit === null ? code === EXPIRE : isLent(this.state, edit);
+    if (isInPlace && rules.editsCostTheirSize) work.spared += units;
   }
 }

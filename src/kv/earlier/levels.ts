@@ -7,6 +7,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
   16: {
     feedsBeginWithPermission: false,
     wholeSetPops: false,
+    editsCostTheirSize: false,
     longOrderedReplies: false,
     loginAdvice: new Map(NEWEST_RULES.loginAdvice).set(
       'requirepass',

@@ -1,7 +1,9 @@
+import { viewOf } from '../../base/bytes/bytes.ts';
 import { murmur3 } from '../murmur3.ts';
 import { contentIn, itemCode, itemShare } from '../snapshot/state-hash.ts';
 import type { Cells } from './cells.ts';
 import type { Address } from './slab.ts';
+import { wordSum } from './word-sum.ts';
 
 /** The hash of a cell's key and value, computed from its bytes. */
 export function hashContent(cells: Cells, address: Address, database: number): number {
@@ -9,7 +11,9 @@ export function hashContent(cells: Cells, address: Address, database: number): n
   const valueFrom = cells.valueFrom(address);
   const code = itemCode(cells.type(address), database);
   const seed = murmur3(bytes, cells.keyFrom(address), valueFrom, code);
-  return murmur3(bytes, valueFrom, valueFrom + cells.valueLength(address), seed);
+  const valueTo = valueFrom + cells.valueLength(address);
+  if (cells.isSummed(address)) return wordSum(viewOf(bytes), valueFrom, valueTo, seed);
+  return murmur3(bytes, valueFrom, valueTo, seed);
 }
 
 /** Replaces a stale hash in a cell's share. @returns by how much the share has changed */

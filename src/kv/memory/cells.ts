@@ -28,6 +28,8 @@ const TYPE_MASK = 0xf;
 /** A flag in the type code that says that the cell holds only the summary of a large collection
  *  (collections/stored.ts). */
 export const LARGE = 8;
+/** A bit of SERIAL_HIGH that says that the string is hashed as a sum (word-sum.ts). */
+const IS_SUMMED = 1 << 28;
 const WORD = 2 ** 32;
 const IS_LITTLE_ENDIAN = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
 
@@ -118,6 +120,17 @@ export class Cells {
     this.pending.delete(address);
     if (this.deferredFrees === null) this.slab.free(address);
     else this.deferredFrees.push(address);
+  }
+
+  /** Runs an action during which freed cells stay intact. */
+  keepingFreed(action: () => void): void {
+    if (this.deferredFrees !== null) {
+      action();
+      return;
+    }
+    this.deferFrees();
+    action();
+    for (const address of this.takeDeferredFrees()) this.slab.free(address);
   }
 
   /** Keeps freed cells intact until `takeDeferredFrees`. */
@@ -216,6 +229,18 @@ export class Cells {
     this.slab.pageWords[pageOf(address)]![(this.slab.offsetOf(address) >> 2) + SHARE] = share;
     if (isPending) this.pending.set(address, this.valueLength(address));
     else this.pending.delete(address);
+  }
+
+  isSummed(address: Address): boolean {
+    const words = this.slab.pageWords[pageOf(address)]!;
+    return (words[(this.slab.offsetOf(address) >> 2) + SERIAL_HIGH]! & IS_SUMMED) !== 0;
+  }
+
+  /** `create` and `resize` clear this mark. */
+  setSummed(address: Address, isSummed: boolean): void {
+    const words = this.slab.pageWords[pageOf(address)]!;
+    const at = (this.slab.offsetOf(address) >> 2) + SERIAL_HIGH;
+    words[at] = isSummed ? words[at]! | IS_SUMMED : words[at]! & ~IS_SUMMED;
   }
 
   share(address: Address): number {

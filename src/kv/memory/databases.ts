@@ -33,6 +33,12 @@ export class Databases {
     return keyspace;
   }
 
+  /** The value of the key with this serial, even if it has expired. It counts no work. */
+  readonly lender = (database: number, serial: number): Uint8Array | null => {
+    const [item] = this.byNumber[database]?.createdBefore(serial + 1) ?? [];
+    return item?.serial === serial ? item.valueBytes : null;
+  };
+
   private create(database: number): Keyspace {
     const keyspace = new Keyspace(this.hashKey, this.commons, database);
     if (this.isOrderPostponed) keyspace.postponeOrder();

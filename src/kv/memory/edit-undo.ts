@@ -28,6 +28,7 @@ export class EditUndo {
   private readonly expiresAtMs: number;
   private readonly share: number;
   private readonly wasPending: boolean;
+  private readonly wasSummed: boolean;
   /** The bytes that were overwritten, oldest first. */
   private readonly saved: Patch[] = [];
 
@@ -39,6 +40,7 @@ export class EditUndo {
     this.expiresAtMs = cells.expiresAtMs(address);
     this.share = cells.share(address);
     this.wasPending = cells.pending.has(address);
+    this.wasSummed = cells.isSummed(address);
   }
 
   /** Saves the bytes that an edit is about to overwrite. */
@@ -68,6 +70,7 @@ export class EditUndo {
     }
     cells.edit(address, { length: valueLength, patches: [] }, this.modRevision, this.expiresAtMs);
     cells.setShare(address, this.share, this.wasPending);
+    cells.setSummed(address, this.wasSummed);
   }
 
   private add(patch: Patch): void {

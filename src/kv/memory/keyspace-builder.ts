@@ -99,6 +99,7 @@ class KeyspaceBuilder {
       expiresAtMs,
       type,
     );
+    if (item.isSummed) cells.setSummed(address, true);
     table.add(hash, address);
     if (item.inOrder) this.creation.append(address);
     else this.strays.push(address);

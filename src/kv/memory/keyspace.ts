@@ -20,6 +20,7 @@ import { editCell } from './edit-cell.ts';
 import type { ExpiryOrder } from './expiry-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { dataLength, Item, typeIn } from './item.ts';
+import { cellFor, keptItemAt } from './kept-items.ts';
 import type { KeyOrder } from './key-order.ts';
 import { indexBytesOf, KEY_OVERHEAD_BYTES } from './key-overhead.ts';
 import type { CellWatch, ClearedKeys, KeptItem, KeyspaceParts } from './keyspace-parts.ts';
@@ -212,6 +213,12 @@ export class Keyspace {
     return length > lengthMax ? '' : this.cells.value(address);
   }
 
+  /** Like `get`, but counts no work, and also finds a key that has expired. */
+  storedItem(key: Uint8Array, from = 0, to = key.length): Item | undefined {
+    const address = this.table.find(this.table.hash(key, from, to), key, from, to);
+    return address === NOWHERE ? undefined : new Item(this.cells, address);
+  }
+
   /** Whether any key has a collection. */
   get hasCollections(): boolean {
     return this.collections.count > 0;
@@ -310,14 +317,14 @@ export class Keyspace {
     return serial;
   }
 
-  /** Changes a part of the string of a key, which must exist. @param expiresAtMs as in `set` */
-  edit(key: Uint8Array, edit: ValueEdit, modRevision: Revision, expiresAtMs: number): Item {
+  /** Changes a part of the string of a key, which must exist (`editCell`). */
+  edit(key: Uint8Array, edit: ValueEdit, at: Revision, expiresAtMs: number, maySum = false): Item {
     const { cells, database, indexes, undo } = this;
     const address = this.table.lookUp(key);
     this.watch?.beforeChange(address);
     this.bytes += edit.length - cells.valueLength(address);
     const before = cells.share(address);
-    const now = editCell({ indexes, database, undo, address }, edit, modRevision, expiresAtMs);
+    const now = editCell({ indexes, database, undo, address }, edit, at, expiresAtMs, maySum);
     this.sum = (this.sum - before + cells.share(now)) | 0;
     return new Item(cells, now);
   }
@@ -352,6 +359,11 @@ export class Keyspace {
     this.unlink(hash, address, key, 0, key.length);
     if (!isKept) this.cells.free(address);
     return true;
+  }
+
+  /** Runs an action that may read the values of the keys that it deletes. */
+  keepingDeleted(action: () => void): void {
+    this.cells.keepingFreed(action);
   }
 
   /** The key with the earliest expiry time; there must be one. The bytes survive one change of the
@@ -407,33 +419,13 @@ export class Keyspace {
    *  it is valid only until the next change. */
   itemOf(key: Uint8Array): KeptItem | null {
     const address = this.findStored(key);
-    if (address === NOWHERE) return null;
-    const { cells } = this;
-    const from = cells.keyFrom(address) + key.length;
-    const large = this.largeAt(address) ?? null;
-    return {
-      value: cells.bytes(address).subarray(from, from + cells.valueLength(address)),
-      type: typeIn(cells.type(address)),
-      large,
-      modRevision: cells.modRevision(address),
-      serial: cells.serial(address),
-      expiresAtMs: cells.expiresAtMs(address),
-    };
+    return address === NOWHERE ? null : keptItemAt(this.cells, address, this.largeAt(address));
   }
 
   /** Restores a key to the state in which `itemOf` returned `item`. */
   putBack(key: Uint8Array, item: KeptItem | null): void {
     this.delete(key);
-    if (item === null) return;
-    const { cells } = this;
-    const { value, modRevision, serial, expiresAtMs, type, large } = item;
-    const code = large === null ? type : type + LARGE;
-    const address = cells.create(key, 0, key.length, value.length, serial, expiresAtMs, code);
-    const keyHash = murmur3(key, 0, key.length, itemCode(code, this.database));
-    const content = murmur3(value, 0, value.length, keyHash);
-    const share = itemShare(content, modRevision, serial, expiresAtMs);
-    cells.write(address, value, 0, modRevision, share);
-    this.link(key, address, large);
+    if (item !== null) this.link(key, cellFor(this.cells, key, item, this.database), item.large);
   }
 
   /** Puts a complete cell back into all indexes. @returns false if its key has a cell already */

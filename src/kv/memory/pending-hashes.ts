@@ -3,7 +3,8 @@ import type { Address } from './slab.ts';
 /*
  * The state's hash has a hash of each whole value, which takes about a millisecond for 1 MB. So a long
  * string that is edited or renamed is hashed later, once for many changes. Until then its hash is
- * *pending*, and its cell has a share that is made from a stale one. The hash is computed:
+ * *pending*, and its cell has a share that is made from a stale one. (A summed string needs that only for
+ * its first edit: see word-sum.ts.) The hash is computed:
  *
  * - before the state's hash is read, so that no reader can tell the difference (`Keyspace.digest`);
  * - after an entry that leaves more than `PENDING_BYTES_MAX` pending (`Databases.limitPendingHashes`);

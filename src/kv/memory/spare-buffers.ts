@@ -33,14 +33,3 @@ export class SpareBuffers {
       this.bytes -= buffers.shift()!.byteLength;
   }
 }
-
-let shared = new Uint8Array(0);
-
-/** Returns a copy that is valid until the next call, without allocating for each. */
-export function passingCopy(bytes: Uint8Array): Uint8Array {
-  const { length } = bytes;
-  if (length > SPARE_BYTES_MAX) return bytes.slice();
-  if (length > shared.length) shared = new Uint8Array(Math.min(2 * length, SPARE_BYTES_MAX));
-  shared.set(bytes);
-  return shared.subarray(0, length);
-}

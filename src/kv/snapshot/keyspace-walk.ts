@@ -10,7 +10,7 @@ import type { Keyspace } from '../memory/keyspace.ts';
 import type { CellWatch } from '../memory/keyspace-parts.ts';
 import { SerialMap } from '../memory/serial-map.ts';
 import type { Address } from '../memory/slab.ts';
-import { itemCode } from './state-hash.ts';
+import { itemCode, SUMMED_CODE } from './state-hash.ts';
 import { ITEM_HEAD_BYTES_MAX, writeVarint } from './state-stream.ts';
 
 /** A call of `walk` visits at most one cell for each this many requested bytes. That bounds its work even
@@ -149,7 +149,8 @@ export class KeyspaceWalk implements CellWatch {
     const keyLength = cells.keyLength(address);
     const valueLength = cells.valueLength(address);
     const expiresAtMs = cells.expiresAtMs(address);
-    const code = itemCode(cells.type(address), this.keyspace.database);
+    const mark = cells.isSummed(address) ? SUMMED_CODE : 0;
+    const code = itemCode(cells.type(address), this.keyspace.database) + mark;
     let at = headAt;
     if (code !== 0) at = writeVarint(head, writeVarint(head, writeVarint(head, at, 0), 0), code);
     if (expiresAtMs !== NO_EXPIRY) at = writeVarint(head, writeVarint(head, at, 0), expiresAtMs);

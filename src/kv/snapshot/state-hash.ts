@@ -7,6 +7,9 @@ export const TYPE_CODES = 16;
 /** An item's type and database as one number. Snapshots store it, and it seeds the hash of the key. */
 export const itemCode = (type: number, database: number): number => type + TYPE_CODES * database;
 
+/** Snapshots add this to the `itemCode` of a summed string (memory/word-sum.ts). It seeds no hash. */
+export const SUMMED_CODE = 1024;
+
 /**
  * The share of one item in the digest of a keyspace: a signed 32-bit hash of the whole item. The
  * digest is the sum of all shares, so it doesn't depend on the order of the items.

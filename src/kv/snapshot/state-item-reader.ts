@@ -3,8 +3,9 @@ import { DATABASES } from '../../base/limits.ts';
 import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
 import { LARGE } from '../memory/cells.ts';
+import { wordSum } from '../memory/word-sum.ts';
 import { murmur3View } from '../murmur3.ts';
-import { itemCode, itemShare, stateHash, TYPE_CODES } from './state-hash.ts';
+import { itemCode, itemShare, SUMMED_CODE, stateHash, TYPE_CODES } from './state-hash.ts';
 import {
   HeaderReader,
   ITEM_BYTES_MAX,
@@ -45,6 +46,8 @@ export class StateItemReader {
   expiresAtMs = 0;
   /** The type of the item's value (`Cells.type`). */
   type = 0;
+  /** Whether the value is a string whose hash is a sum (memory/word-sum.ts). */
+  isSummed = false;
   /** The database of the item's key. A chunk doesn't set it. */
   database = 0;
   /** Whether the current item is a chunk of an earlier one, a large collection with this serial. Then
@@ -185,6 +188,9 @@ export class StateItemReader {
     const keyLength = this.varint();
     const valueLength = this.varint();
     if (this.isShort) return false;
+    const isSummed =
+      code >= SUMMED_CODE && code % TYPE_CODES === 0 && featureLevel >= LEVEL_WITH.summedStrings;
+    if (isSummed) code -= SUMMED_CODE;
     if (code >= itemCode(0, hasOtherDatabases ? DATABASES : 1))
       throw new MalformedState(`an item has a malformed value of type ${code}`);
     const type = code % TYPE_CODES;
@@ -199,6 +205,7 @@ export class StateItemReader {
     this.modRevision = modRevision;
     this.expiresAtMs = expiresAtMs;
     this.type = type;
+    this.isSummed = isSummed;
     this.database = database;
     this.isChunk = false;
     this.itemsLeft--;
@@ -207,7 +214,10 @@ export class StateItemReader {
     this.keyTo = keyTo;
     this.valueTo = valueTo;
     const { view, keyFrom } = this;
-    const content = murmur3View(view, keyTo, valueTo, murmur3View(view, keyFrom, keyTo, code));
+    const seed = murmur3View(view, keyFrom, keyTo, code);
+    const content = isSummed
+      ? wordSum(view, keyTo, valueTo, seed)
+      : murmur3View(view, keyTo, valueTo, seed);
     this.share = itemShare(content, modRevision, serial, expiresAtMs);
     this.sum = (this.sum + this.share) | 0;
     if (step !== 0) this.lastInOrder[database] = serial;

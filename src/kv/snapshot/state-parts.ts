@@ -4,6 +4,7 @@ import { PermissionHistory } from '../access/permission-history.ts';
 import { Users } from '../access/users.ts';
 import { History, HistoryCheck } from '../changes/history.ts';
 import { EVENTS_MAX } from '../changes/key-events.ts';
+import { Loans, loanIn } from '../changes/loans.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { decodeOverdrafts, encodeOverdrafts, type Overdrafts } from '../overdrafts.ts';
 import { type ChangedSettings, decodeSettings, encodeSettings } from '../redis-settings.ts';
@@ -41,6 +42,8 @@ const PERMISSION_HISTORY = 65;
 /** The part with the Redis settings that DKVS ignores, `script-steps-max` and `databases`. */
 const SETTINGS = 70;
 const HISTORY = 100;
+/** The values that the history has borrowed, one in each part, from feature level 16. */
+const LOANS = 101;
 
 /** What features add to the state besides keys. */
 export interface StateParts {
@@ -162,6 +165,7 @@ export function encodeParts(state: StateParts): readonly StatePart[] {
     parts.push({ tag: PERMISSION_HISTORY, bytes: state.permissionHistory.encode() });
   }
   for (const bytes of history.encode()) parts.push({ tag: HISTORY, bytes });
+  for (const bytes of history.loans.encode()) parts.push({ tag: LOANS, bytes });
   return parts;
 }
 
@@ -171,7 +175,7 @@ export function partsWithHistoryFrom(
   parts: readonly StatePart[],
   at: Revision,
 ): readonly StatePart[] {
-  const others = parts.filter(({ tag }) => tag !== HISTORY);
+  const others = parts.filter(({ tag }) => tag !== HISTORY && tag !== LOANS);
   if (others.length === parts.length) return parts;
   const history = new History();
   history.begin(at);
@@ -189,6 +193,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     state;
   let { overdrafts, permissionHistory, sessionsFrom, subscribers, unsettledSince } = state;
   const history: Uint8Array[] = [];
+  const loans: Uint8Array[] = [];
   const owners = parts.find(({ tag }) => tag === OWNERS)?.bytes;
   const further = parts.find(({ tag }) => tag === FURTHER_REMOVALS)?.bytes;
   for (const { tag, bytes } of parts) {
@@ -209,9 +214,11 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     else if (tag === PERMISSION_HISTORY)
       permissionHistory = PermissionHistory.decode(bytes) ?? malformed('changes of permissions');
     else if (tag === HISTORY) history.push(bytes);
+    else if (tag === LOANS) loans.push(bytes);
     else throw new UnknownState(`part ${tag} needs a newer build`);
   }
-  const changes = History.decode(history) ?? malformed('changes');
+  const changes =
+    History.decode(history, Loans.decode(loans) ?? malformed('changes')) ?? malformed('changes');
   return {
     ...{ removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users },
     overdrafts,
@@ -226,17 +233,19 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
 /** Refuses what `decodeParts` refuses, but needs no copy of the history, which has many megabytes. */
 export class PartsCheck {
   private readonly history = new HistoryCheck();
+  private areLoansValid = true;
 
   readonly filter: PartFilter = ({ tag, bytes }) => {
     if (tag === HISTORY) this.history.add(bytes);
-    return tag !== HISTORY;
+    if (tag === LOANS) this.areLoansValid &&= loanIn(bytes) !== null;
+    return tag !== HISTORY && tag !== LOANS;
   };
 
   /** @param parts those that `filter` has let pass @throws MalformedState */
   finish(parts: readonly StatePart[]): void {
     // This comes first: a newer build, which has parts of its own, may also have new kinds of changes.
     decodeParts(parts);
-    if (!this.history.isValid) malformed('changes');
+    if (!this.history.isValid || !this.areLoansValid) malformed('changes');
   }
 }
 

@@ -13,7 +13,8 @@ import { mix, murmur3 } from '../murmur3.ts';
  *   items    `count` times
  *              step varint           how far its serial is above that of its database's last item with a
  *              step serial varint         only if the step is 0: the item is out of creation order
- *              0, 0, code varint     the type (level 7) and database (level 9), unless `itemCode` is 0
+ *              0, 0, code varint     unless it is 0: the type (level 7), database (level 9) and
+ *                                    `SUMMED_CODE` (level 16)
  *              0, expiry varint      only if the key has a TTL, in ms since 1970; version 2
  *              modRevision, keyLength, valueLength varint
  *              key, value            the value of a large collection is its summary

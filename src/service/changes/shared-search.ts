@@ -83,7 +83,8 @@ export class SharedSearch {
     let change: Change | null = null;
     const offer = (wait: ChangeWait) => {
       change ??= visited.change(record, keyAt);
-      if (wait.collect(change, pageBytes)) this.served.add(wait);
+      // Only the history knows how many versions of a borrowed value a reader may get.
+      if (!visited.isLent(record, keyAt) && wait.collect(change, pageBytes)) this.served.add(wait);
       else this.release(wait, 'alone', change.revision);
     };
     const visit = (bytes: Uint8Array, from: number, to: number, revision: number) => {

@@ -21,8 +21,10 @@ const build = await loadBuild(THIS_BUILD);
 const SEEDS = seeds(amount(4, 40), 0);
 /** At this level, an undo restores copies of whole values, so it shares no code with today's. */
 const COPYING_LEVEL = 8;
+/** A history that overflows keeps this share of its size. */
+const KEPT_SHARE = 7 / 8;
 
-function nodeAt(level: number, { limits: own }: Scenario) {
+function nodeAt(level: number, { limits: own }: Pick<Scenario, 'limits'>) {
   const limits = limitsAt({ ...defaultLimits, allowFlushall: true, ...own, level }, level);
   const log = new LogWriter(build, limits, level);
   const machine = new build.StateMachine(undefined, limits);
@@ -36,14 +38,17 @@ const valuesOf = (machine: StateMachine) =>
     return item && [item.value, item.expiresAtMs, item.modRevision];
   });
 
-const feedOf = (machine: StateMachine) => machine.changesFrom(EMPTY_BYTES, machine.revision, 1, 1);
+const loansOf = (machine: StateMachine) => machine['state'].parts.history.loans.encode();
+
+const feedOf = (machine: StateMachine, from: number = machine.revision) =>
+  machine.changesFrom(EMPTY_BYTES, from, 1, 1);
 
 /**
  * Keys that expire together are removed oldest first. A key that one entry deletes and creates again
  * keeps its age only from level 11 on (`stableSerials`). So between levels, they are compared by name.
  */
-function feedAcrossLevels(machine: StateMachine) {
-  const feed = feedOf(machine);
+function feedAcrossLevels(machine: StateMachine, from: number) {
+  const feed = feedOf(machine, from);
   if (!('changes' in feed)) return feed;
   const expired = feed.changes
     .filter(({ kind }) => kind === 'expired')
@@ -52,17 +57,36 @@ function feedAcrossLevels(machine: StateMachine) {
   return { ...feed, changes };
 }
 
-const seen = { pendingEntries: 0, pendingUndos: 0, pendingSnapshots: 0 };
+const seen = { pendingEntries: 0, pendingUndos: 0, pendingSnapshots: 0, oldRevisions: 0 };
+
+/** A revision that a history of copies could hold must read the same from borrowed values. Of a longer
+ *  one, a reader gets an error, or changes that include the last one of each key. */
+function compareFeeds(own: StateMachine, copying: StateMachine, from: number, bytesMax: number) {
+  const [feed, whole] = [feedAcrossLevels(own, from), feedAcrossLevels(copying, from)];
+  const changesOf = (one: typeof feed) => ('changes' in one ? one.changes : []);
+  const bytes = changesOf(whole).reduce((sum, change) => sum + (change!.value?.length ?? 0), 0);
+  const lastsOf = (one: typeof feed) => new Map(changesOf(one).map((last) => [last!.key, last]));
+  if (bytes <= bytesMax * KEPT_SHARE) assert.deepEqual(feed, whole, 'the feeds differ');
+  else if ('changes' in feed)
+    assert.deepEqual(lastsOf(feed), lastsOf(whole), 'last changes differ');
+}
 
 /** `lazy` keeps its hashes pending. `eager` hashes after each entry, and often restarts from a snapshot,
  *  which changes its cells. */
 function check(scenario: Scenario): void {
   const lazy = nodeAt(FEATURE_LEVEL, scenario);
   const eager = nodeAt(FEATURE_LEVEL, scenario);
-  const copying = nodeAt(COPYING_LEVEL, scenario);
+  const copying = nodeAt(COPYING_LEVEL, {
+    limits: { ...scenario.limits, historyBytesMax: 2 ** 26 },
+  });
   const { machine } = lazy;
   let running: { snapshot: StateSnapshot; state: unknown } | null = null;
-  const stateOf = (one: StateMachine) => [one.hash(), valuesOf(one), feedOf(one)];
+  const stateOf = (one: StateMachine) => [
+    one.hash(),
+    valuesOf(one),
+    feedOf(one),
+    feedOf(one, one.changesBegin),
+  ];
   for (const step of scenario.steps) {
     if (step.snapshot === 'begin' && running === null) {
       running = { snapshot: machine.beginSnapshot(), state: stateOf(eager.machine) };
@@ -90,11 +114,8 @@ function check(scenario: Scenario): void {
     assertSameReply(own!.reply, earlier!.reply, 'a reply differs from that with copies');
     assert.deepEqual(valuesOf(machine), valuesOf(copying.machine), 'values differ from copies');
     assert.deepEqual(feedOf(machine), feedOf(eager.machine), 'the feed depends on pending hashes');
-    assert.deepEqual(
-      feedAcrossLevels(machine),
-      feedAcrossLevels(copying.machine),
-      'the feeds differ',
-    );
+    compareFeeds(machine, copying.machine, machine.revision, lazy.limits.historyBytesMax);
+    assert.equal(machine.snapshotBytes, eager.machine.snapshotBytes, 'the histories differ');
     assert.equal(machine.dataBytes, copying.machine.dataBytes, 'the sizes differ');
     machine.arrange(1000);
     for (const one of [machine, eager.machine]) {
@@ -103,6 +124,14 @@ function check(scenario: Scenario): void {
       assert.equal(findings.count, 0, 'intact memory counts as corrupt');
     }
   }
+  for (
+    let from: number = machine.changesBegin;
+    from < machine.revision;
+    from++, seen.oldRevisions++
+  )
+    for (const one of [machine, eager.machine])
+      compareFeeds(one, copying.machine, from, lazy.limits.historyBytesMax);
+  assert.deepEqual(loansOf(machine), loansOf(eager.machine), 'the loans depend on restarts');
   assert.equal(machine.hash(), eager.machine.hash(), 'the hash depends on when it is computed');
 }
 

@@ -49,21 +49,22 @@ function costOf(setup: string, requests: readonly string[]) {
 
 const LONG = `SETBIT k ${8 * MB - 1} 1`;
 
-test('only the change feed copies a long string that is edited, and nothing hashes it', {
+test('nothing copies or hashes a long string that is edited or compared', {
   skip: slow,
 }, () => {
   const cases: readonly (readonly [copies: number, ...requests: string[]])[] = [
-    [1, 'SETBIT k 77 1', 'SETBIT k 77 0'],
-    [1, 'APPEND k text'],
-    [1, 'SETRANGE k 500 text'],
-    [1, 'BITFIELD k INCRBY u8 800 1'],
-    [1, 'TRANSACTION 3 APPEND k text 3 EXPIRE k 100'],
-    [1, "EVAL return(redis.call('APPEND','k','text')) 0"],
+    [0, 'SETBIT k 77 1', 'SETBIT k 77 0'],
+    [0, 'APPEND k text'],
+    [0, 'SETRANGE k 500 text'],
+    [0, 'BITFIELD k INCRBY u8 800 1'],
+    [0, 'SET k v NX', 'SET k v NX PX 100', 'SET k v IFEQ other', 'DELEX k IFEQ other'],
+    [0, 'TRANSACTION 3 APPEND k text 3 EXPIRE k 100'],
+    [0, "EVAL return(redis.call('APPEND','k','text')) 0"],
     [0, 'EXPIRE k 100', 'PERSIST k'],
     [0, 'TRANSACTION 3 PEXPIRE k 100 2 PERSIST k'],
     [0, "EVAL return(redis.call('EXPIRE','k',100)) 0"],
-    // The value is set aside, and then stored behind its new name.
-    [3, 'RENAME k other', 'RENAME other k'],
+    // The value is stored behind its new name.
+    [1, 'RENAME k other', 'RENAME other k'],
   ];
   for (const [copies, ...requests] of cases) {
     const { rounds } = costOf(LONG, requests);
@@ -75,6 +76,20 @@ test('only the change feed copies a long string that is edited, and nothing hash
 test("the counted work of EXPIRE and PERSIST doesn't depend on the length of a string", () => {
   const requests = ['EXPIRE k 100', 'PERSIST k'];
   assert.equal(costOf(LONG, requests).work, costOf('SET k v', requests).work);
+});
+
+test("the counted work of an edit or a condition doesn't depend on the length of a string", {
+  skip: slow,
+}, () => {
+  for (const requests of [
+    ['SETBIT k 77 1', 'SETBIT k 77 0'],
+    ['APPEND k text', 'SETRANGE k 500 text', 'BITFIELD k INCRBY u8 800 1'],
+    ['SET k v NX', 'SET k v IFEQ other', 'DELEX k IFEQ other'],
+    ['TRANSACTION 3 APPEND k text 3 APPEND k text'],
+  ]) {
+    const [long, short] = [LONG, 'SETBIT k 16000 1'].map((setup) => costOf(setup, requests).work);
+    assert.ok(long! <= short! + 1, `${requests[0]}: ${long} units, against ${short}`);
+  }
 });
 
 test('PFCOUNT of unchanged keys reads no register, but counts the work of doing so', {
@@ -129,6 +144,20 @@ test("a bit that flips while the hash is pending makes the state's hash differ",
   for (const kv of [intact, damaged]) for (const at of [80_000, 7]) kv.run(`SETBIT k ${at} 1`);
   flipBit(damaged, 'k');
   assert.notEqual(damaged.machine.hash(), intact.machine.hash());
+});
+
+test('only the first edit of a long string leaves its hash pending', { skip: slow }, () => {
+  const [lazy, eager] = [newMachine(), newMachine()];
+  for (const kv of [lazy, eager]) for (const line of [LONG, 'SETBIT k 7 1']) kv.run(line);
+  eager.machine.hash();
+  for (const line of ['SETBIT k 9 1', 'APPEND k text', `SETRANGE k ${2 * MB} x`, 'EXPIRE k 100'])
+    for (const kv of [lazy, eager]) kv.run(line);
+  assert.ok(lazy.machine.hasPendingHashes && !eager.machine.hasPendingHashes);
+  assert.equal(eager.machine.hash(), lazy.machine.hash());
+  assert.equal(corruptValues(eager.machine), 0);
+  flipBit(eager, 'k');
+  eager.run('SETRANGE k 5000 x');
+  assert.equal(corruptValues(eager.machine), 1);
 });
 
 test('no entry leaves more than a few MiB to be hashed', () => {

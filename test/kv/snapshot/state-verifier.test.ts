@@ -130,7 +130,7 @@ test('it checks the history of changes as loading does', () => {
   const u64 = (value: number) => [value, 0, 0, 0, 0, 0, 0, 0];
   const change = (at: number, code = 0) => [...u64(at), code, ...u64(1), 0x6b];
   const head = part(...u64(5));
-  const newer = { tag: 101, bytes: Uint8Array.of(1) };
+  const newer = { tag: 199, bytes: Uint8Array.of(1) };
   for (const [parts, isWrong] of [
     [[head, part(...change(5), ...change(6)), part(), part(...change(6))], false],
     [[part(5)], true],

@@ -56,6 +56,20 @@ describe('CHANGES', () => {
     assert.equal(client.ask('CHANGES', 'a:', 'FROM', '99'), '[:99 []]');
   });
 
+  it('gives a waiting reader the whole value after each edit of a long string', {
+    skip: slow,
+  }, () => {
+    const { world, leader } = started(1, defaultLimits);
+    const [writer, reader] = [world.client(leader), world.client(leader)];
+    const text = 'x'.repeat(2 * KIB);
+    writer.ask('SET', 'log', text);
+    reader.send('CHANGES', 'log', 'FROM', '2', 'BLOCK', '0');
+    world.run(50);
+    writer.ask('TRANSACTION', '3', 'APPEND', 'log', 'y', '4', 'SETRANGE', 'log', '0', 'z');
+    const versions = `[:2 $set $log $${text}y] [:2 $set $log $z${text.slice(1)}y]`;
+    assert.equal(reply(world, reader, 1), `[:3 [${versions}]]`);
+  });
+
   it('returns at most COUNT changes, but never a part of a revision', () => {
     const { world, leader } = started(2);
     const client = world.client(leader);

@@ -243,6 +243,10 @@ export const WITNESSES: { readonly [Rule in keyof Rules]?: Witness } = {
       "redis.call('PEXPIREAT', '@:string', '7258118400000') redis.call('PERSIST', '@:string')",
     ),
   ),
+  editsCostTheirSize: after(
+    [['SETRANGE', '@:string', 99_999, 'x']],
+    costOf("redis.call('APPEND', '@:string', 'y') redis.call('SET', '@:string', 'z', 'NX')"),
+  ),
   combinedBytesMax: withBig(
     effectOf(
       ['BITOP', 'AND', '@:all', ...repeated(33, 'big')],

@@ -88,13 +88,11 @@ export const renamenx = defineCommand({
 
 /** Renames a key. The new key gets the value and the expiry time of the old one. */
 function renameKey(state: CommandContext, key: Uint8Array, newKey: Uint8Array): void {
-  state.spendOnCell(key);
-  const item = state.copyOf(key);
-  state.delete(key);
-  putCopy(state, newKey, item, () => {
+  const notify = () => {
     state.events.notify('g', 'rename_from', key);
     state.events.notify('g', 'rename_to', newKey);
-  });
+  };
+  state.move(key, (item) => putCopy(state, newKey, item, notify));
 }
 
 /** Gives a key the value and the expiry time of another. As in Redis, the key counts as new even if it is
@@ -196,10 +194,9 @@ export const move = defineCommand({
     if (refusal !== null) return refusal;
     if (database === state.entry.database) return SAME_OBJECT;
     if (!state.keyspace.has(key) || existsIn(state, database, key)) return integer(0);
-    state.spendOnCell(key);
-    const item = state.copyOf(key);
-    state.delete(key);
-    state.entry.inDatabase(database, () => state.put(key, item, item.expiresAtMs));
+    state.move(key, (item) => {
+      state.entry.inDatabase(database, () => state.put(key, item, item.expiresAtMs));
+    });
     state.events.notify('g', 'move_from', key);
     state.entry.inDatabase(database, () => state.events.notify('g', 'move_to', key));
     return integer(1);

@@ -135,7 +135,7 @@ function runSteps(state: CommandContext, key: Uint8Array, steps: readonly Step[]
   const stored = state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
   const length = writes.length === 0 ? stored.length : beginEdit(state, key, Math.ceil(bits / 8));
   const edited = new EditedString(stored, length);
-  spendOnPart(state, length, writes.length === 0 ? 0 : length);
+  spendOnPart(state, length, writes.length === 0 || state.rules.editsCostTheirSize ? 0 : length);
   state.spend(steps.length);
   let hasChanged = length > stored.length;
   const replies = steps.map((step) => {
@@ -174,7 +174,7 @@ export const bitfield = defineCommand({
     rulesAt(level).readingBitfields && !args.slice(2).some(isWriting) ? READ : READ_WRITE,
   returnsValues: true,
   flags: ['write'],
-  complexity: 'O(1) for each subcommand. The change feed copies a changed value, in O(N).',
+  complexity: 'O(1) for each subcommand.',
   remark: 'Limited to --value-bytes-max.',
   opcode: 65,
   encoding,

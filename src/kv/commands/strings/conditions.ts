@@ -1,11 +1,11 @@
 import { unreachable } from '../../../base/assert.ts';
-import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import { byteString, bytesOf, equalBytes } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import type { ErrorReply } from '../../../base/replies/reply.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { BYTES_PER_UNIT } from '../../work.ts';
 import { valueError } from '../checks.ts';
-import { COMPARISONS, type Comparison } from '../encoding.ts';
+import { COMPARISONS, type Comparison, type SetCondition } from '../encoding.ts';
 import { digestForm, notAnInteger } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { xxh3Hex } from './xxh3.ts';
@@ -28,23 +28,46 @@ export function parseComparand(
   return valueError('value to compare with', operand, limits) ?? operand;
 }
 
-/** Estimates the cost of a condition on a value of this length. A digest takes longer than a
- *  comparison. */
-export function spendOnCondition(state: CommandContext, condition: string, length = 0): void {
-  if (condition === 'ifdeq' || condition === 'ifdne') state.spend(length / BYTES_PER_UNIT);
-  else state.spendOnBytes(length);
+/**
+ * Finds the string on which a condition is tested, without a copy, and counts the work of the test.
+ * @param isReturned whether the command also replies with the string
+ * @returns undefined for a missing key or a collection
+ */
+export function comparedValue(
+  state: CommandContext,
+  key: Uint8Array,
+  condition: SetCondition,
+  comparand: Uint8Array,
+  isReturned = false,
+): Uint8Array | undefined {
+  const value = state.stringOf(key);
+  if (value === undefined) return undefined;
+  const isDigest = condition === 'ifdeq' || condition === 'ifdne';
+  const paysForAll = isDigest || isReturned || !state.rules.editsCostTheirSize;
+  const bytes = paysForAll ? value.length : Math.min(value.length, comparand.length);
+  state.work.measureBytes(bytes);
+  if (isDigest) state.spend(bytes / BYTES_PER_UNIT);
+  else state.spendOnBytes(bytes);
+  return value;
 }
 
-export function compares(comparison: Comparison, comparand: Uint8Array, value: string): boolean {
+const isSame = (a: Uint8Array, b: Uint8Array): boolean =>
+  a.length === b.length && equalBytes(a, 0, b, 0, a.length) === a.length;
+
+export function compares(
+  comparison: Comparison,
+  comparand: Uint8Array,
+  value: Uint8Array,
+): boolean {
   switch (comparison) {
     case 'ifeq':
-      return value === byteString(comparand);
+      return isSame(value, comparand);
     case 'ifne':
-      return value !== byteString(comparand);
+      return !isSame(value, comparand);
     case 'ifdeq':
-      return xxh3Hex(bytesOf(value)) === byteString(comparand);
+      return xxh3Hex(value) === byteString(comparand);
     case 'ifdne':
-      return xxh3Hex(bytesOf(value)) !== byteString(comparand);
+      return xxh3Hex(value) !== byteString(comparand);
     default:
       return unreachable(comparison);
   }

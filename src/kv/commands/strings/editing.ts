@@ -1,14 +1,13 @@
 import type { CommandContext } from '../../command-context.ts';
 import type { Patch, ValueEdit } from '../../memory/value-edit.ts';
 
-export const EDIT_COMPLEXITY =
-  'O(N) where N is the length of the whole value, which the change feed copies.';
+export const EDIT_COMPLEXITY = 'O(N) where N is the number of bytes written or added.';
 
-/** Precedes an edit of a key's string, and counts the work of hashing it again.
+/** Precedes an edit of a key's string. Older builds count the work of hashing it again.
  *  @returns its length after the edit, which pads it with zeros to `lengthMin` */
 export function beginEdit(state: CommandContext, key: Uint8Array, lengthMin: number): number {
   const length = state.keyspace.get(key)?.valueLength ?? 0;
-  state.work.measureBytes(length);
+  if (!state.rules.editsCostTheirSize) state.work.measureBytes(length);
   return Math.max(length, lengthMin);
 }
 

@@ -36,7 +36,7 @@ import {
   type TimeOption,
 } from '../keys/expiry-options.ts';
 import { isWord } from '../keywords.ts';
-import { compares, comparisonOf, parseComparand, spendOnCondition } from './conditions.ts';
+import { comparedValue, compares, comparisonOf, parseComparand } from './conditions.ts';
 
 /** SET and its relatives. A SET with a TTL, KEEPTTL or IFREV is stored as SETEX, because the
  *  encoding of SET can't change. */
@@ -195,10 +195,9 @@ function applySet(state: CommandContext, command: SetFields, time: ExpiryFields)
   if (needsString && state.hasOtherType(key, ValueType.String)) return wrongType;
   const hasRevision =
     condition !== 'ifrev' || state.revisionOf(key) === Number(byteString(comparand));
-  const before = state.keyspace.value(key);
-  spendOnCondition(state, condition, before?.length);
+  const before = comparedValue(state, key, condition, comparand, command.get);
   const exists = before !== undefined || state.keyspace.has(key);
-  const previous = command.get && before !== undefined ? bulk(before) : NULL;
+  const previous = command.get && before !== undefined ? bulk(byteString(before)) : NULL;
   if (!hasRevision || !holds(command, before, exists)) return previous;
   write(state, key, value, time);
   return command.get ? previous : OK;
@@ -306,7 +305,7 @@ const comparing = (condition: SetCondition): condition is Comparison | 'ifrev' =
 /** Whether the condition of a SET holds. As in Redis 8.4, IFEQ never creates a key, but IFNE does. */
 function holds(
   { condition, comparand }: SetFields,
-  before: string | undefined,
+  before: Uint8Array | undefined,
   exists: boolean,
 ): boolean {
   switch (condition) {

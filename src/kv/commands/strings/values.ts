@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { addInt64, type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import {
@@ -27,11 +27,11 @@ import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
 import {
+  comparedValue,
   compares,
   comparisonOf,
   parseComparand,
   parseRevision,
-  spendOnCondition,
 } from './conditions.ts';
 import { beginEdit, EDIT_COMPLEXITY } from './editing.ts';
 import { xxh3Hex } from './xxh3.ts';
@@ -146,8 +146,7 @@ export const delex = defineCommand({
     return deleteIf(key, comparison, args[3]!, limits);
   },
   apply(state, { key, comparison, comparand }) {
-    const value = state.keyspace.value(key);
-    spendOnCondition(state, comparison, value?.length);
+    const value = comparedValue(state, key, comparison, comparand);
     if (value === undefined || !compares(comparison, comparand, value)) return integer(0);
     state.delete(key);
     return integer(1);
@@ -201,10 +200,11 @@ export const digest = defineCommand({
   featureLevel: 1,
   opcode: 27,
   apply(state, { key }) {
-    const value = state.keyspace.value(key);
+    const value = state.stringOf(key);
     if (value === undefined) return NULL;
+    state.work.measureBytes(value.length);
     state.spend(value.length / BYTES_PER_UNIT);
-    return bulk(xxh3Hex(bytesOf(value)));
+    return bulk(xxh3Hex(value));
   },
 });
 
@@ -342,7 +342,7 @@ function overwrite(
   part: Uint8Array,
 ): Reply {
   const length = beginEdit(state, key, offset + part.length);
-  state.spendOnBytes(length);
+  if (!state.rules.editsCostTheirSize) state.spendOnBytes(length);
   state.editString(key, { length, patches: [{ offset, bytes: part }] });
   return integer(length);
 }
