@@ -39,6 +39,7 @@ import { Undo } from './runner/undo.ts';
 import { security } from './security.ts';
 import { size } from './size/size.ts';
 import { throughput } from './throughput.ts';
+import { wide } from './wide/wide.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -52,6 +53,7 @@ export const benchmarks: readonly Benchmark[] = [
   latency,
   idle,
   complexity,
+  wide,
   ...[jobs, backlog],
   replication,
   ...[memory, collections, drift, large],

@@ -1,12 +1,11 @@
 import { join } from 'node:path';
-import process from 'node:process';
 import { CliError, ExitCode, usageError } from '../../src/nodejs/exit.ts';
 import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
 import { perSecond, type Report, table } from '../runner/report.ts';
 import { type Checkout, checkOut, here } from '../servers/checkout.ts';
-import { BenchCluster } from '../servers/cluster.ts';
+import { BenchCluster, STEADY_NODE } from '../servers/cluster.ts';
 import { missingRedisTools, startRedis } from '../servers/redis.ts';
 import { type Family, families, ratios, removal, stalls, unrelated } from './cases.ts';
 import { type Costs, causesOfGrowth, GROWTH_MAX } from './growth.ts';
@@ -27,10 +26,6 @@ const COLD: Effort = { warmUpMs: 150, roundMs: 20, rounds: 4, requestsMax: 4096 
 const WARM: Effort = { warmUpMs: 20, roundMs: 15, rounds: 3, requestsMax: 1024 };
 /** The warm-up includes the CPU time of the compiler, which needs seconds for the Lua interpreter. */
 const RATIO: Effort = { warmUpMs: 4000, roundMs: 60, rounds: 7, requestsMax: 65_536 };
-
-/** V8 optimizes a function at once instead of in another thread. So the warm-up ends after the same
- *  requests, however busy the machine is. The code that it produces is the same. */
-const NODE = [process.execPath, '--no-concurrent-recompilation'] as const;
 
 export const complexity: Benchmark = {
   name: 'complexity',
@@ -97,7 +92,7 @@ async function startServers(context: BenchContext, against: Checkout | null): Pr
     const place = { ...context, directory: join(context.directory, name), port };
     const cluster = await BenchCluster.start(place, {
       nodes: 1,
-      program: [...NODE, dkvs],
+      program: [...STEADY_NODE, dkvs],
     });
     await cluster.steady();
     return await MeteredServer.open(context, name, { port, pid: cluster.pids[0]! });

@@ -1,7 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { openSocket } from '../load/open-socket.ts';
 import { RespCounter } from '../load/resp-counter.ts';
+import { scheduledUs } from '../measure/processes.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 
 /** How many commands are sent at once. */
@@ -47,10 +47,10 @@ export class MeteredServer {
    * @throws CommandRefused
    */
   async run(commands: readonly string[]): Promise<number> {
-    const before = this.cpuUs();
+    const before = scheduledUs(this.pid);
     for (let from = 0; from < commands.length; from += PIPELINE)
       await this.exchange(this.sockets[0]!, commands.slice(from, from + PIPELINE));
-    return this.cpuUs() - before;
+    return scheduledUs(this.pid) - before;
   }
 
   /** Like `run`, but this many connections share the requests, and each sends one command at a time. */
@@ -61,9 +61,9 @@ export class MeteredServer {
       for (const commands of left)
         for (const command of commands) await this.exchange(socket, [command]);
     };
-    const before = this.cpuUs();
+    const before = scheduledUs(this.pid);
     await Promise.all(this.sockets.slice(0, workers).map(work));
-    return this.cpuUs() - before;
+    return scheduledUs(this.pid) - before;
   }
 
   private exchange(socket: Socket, commands: readonly string[]): Promise<void> {
@@ -81,15 +81,6 @@ export class MeteredServer {
       socket.on('data', feed).on('close', fail);
       socket.write(commands.map(encode).join(''), 'latin1');
     });
-  }
-
-  /** The scheduler counts nanoseconds, while /proc/PID/stat has only hundredths of a second. */
-  private cpuUs(): number {
-    const folder = `/proc/${this.pid}/task`;
-    const nanoseconds = readdirSync(folder).map((thread) =>
-      Number.parseInt(readFileSync(`${folder}/${thread}/schedstat`, 'latin1'), 10),
-    );
-    return nanoseconds.reduce((sum, one) => sum + one) / 1000;
   }
 }
 

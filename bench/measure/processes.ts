@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** What a process has used since its start, all threads together (Linux). */
 export interface ProcessStats {
@@ -56,6 +56,22 @@ export function used(before: ProcessStats, after: ProcessStats): ProcessStats {
 }
 
 export const cpuMs = ({ userMs, systemMs }: ProcessorTime): number => userMs + systemMs;
+
+/**
+ * The CPU time of the threads that a process has now, in µs. The scheduler counts nanoseconds, while
+ * `processStats` has only hundredths of a second.
+ */
+export function scheduledUs(pid: number): number {
+  const folder = `/proc/${pid}/task`;
+  const nanoseconds = readdirSync(folder).map((thread) =>
+    Number.parseInt(readFileSync(`${folder}/${thread}/schedstat`, 'latin1'), 10),
+  );
+  return nanoseconds.reduce((sum, one) => sum + one) / 1000;
+}
+
+/** The CPU time of the children of a process that have exited, in µs. */
+export const childrenUs = (pid: number): number =>
+  1000 * cpuMs(parseChildren(readFileSync(`/proc/${pid}/stat`, 'latin1')));
 
 /** Measures what each process uses during a task. */
 export async function costOf<T>(

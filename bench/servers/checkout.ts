@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { CliError, ExitCode, usageError } from '../../src/nodejs/exit.ts';
@@ -23,9 +23,12 @@ export const here: Checkout = { dkvs: join(ROOT, 'bin', 'dkvs.mjs'), title: 'thi
 /**
  * Checks out a commit as a Git worktree in the data directory and builds it. The worktree is
  * removed when the run ends.
+ * @param commit or the directory of a checkout that is already built
  * @throws CliError if the commit doesn't exist or doesn't build.
  */
 export async function checkOut(context: BenchContext, commit: string): Promise<Checkout> {
+  const built = resolve(commit, 'bin', 'dkvs.mjs');
+  if (existsSync(built)) return { dkvs: built, title: commit };
   const title = await titleOf(commit);
   const directory = join(context.directory, 'against');
   context.onEnd(async () => {

@@ -23,6 +23,10 @@ const PATIENCE_MS = 60_000;
 /** The name and password with which loads log in. */
 export const USER = ['app', 'the password of app'] as const;
 
+/** V8 optimizes a function at once instead of in another thread. So the warm-up ends after the same
+ *  requests, however busy the machine is. The code that it produces is the same. */
+export const STEADY_NODE = [process.execPath, '--no-concurrent-recompilation'] as const;
+
 export interface ClusterOptions
   extends Pick<SupervisorOptions, 'flags' | 'program' | 'onLogLine' | 'startMs'> {
   /** 3 by default. */

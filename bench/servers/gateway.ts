@@ -16,9 +16,10 @@ export async function startGateway(
   nodes: readonly string[],
   moreFlags: readonly string[] = [],
   { dkvs }: Checkout = here,
+  [node, ...nodeFlags]: readonly [string, ...string[]] = [process.execPath],
 ): Promise<number> {
   const flags = [`--listen=${port}`, `--connect=${nodes.join(',')}`, '--log-level=error'];
-  const child = spawn(process.execPath, [dkvs, 'gateway', ...flags, ...moreFlags], {
+  const child = spawn(node, [...nodeFlags, dkvs, 'gateway', ...flags, ...moreFlags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const closed = once(child, 'close');

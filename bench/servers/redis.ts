@@ -118,8 +118,12 @@ export interface RedisServer {
 }
 
 /** Starts one Redis on the same file system. It stops when the run ends. */
-export async function startRedis(context: BenchContext, port: number): Promise<RedisServer> {
-  const redis = await spawnRedis(context, port);
+export async function startRedis(
+  context: BenchContext,
+  port: number,
+  flags: readonly string[] = [],
+): Promise<RedisServer> {
+  const redis = await spawnRedis(context, port, flags);
   return { port, pid: redis.child.pid! };
 }
 
