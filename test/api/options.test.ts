@@ -5,9 +5,24 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { connect } from '../../src/api/client.ts';
 import { type NodeOptions, startNode } from '../../src/api/server.ts';
+import { memoryPool } from '../../src/nodejs/memory/memory-limit.ts';
 import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { PATIENCE_MS, until } from '../until.ts';
+
+it('an embedded node takes the memory of its container or machine as its limit', {
+  skip: slow,
+}, async (t) => {
+  const address = `127.0.0.1:${await freePorts(1)}`;
+  const data = mkdtempSync(join(tmpdir(), 'dkvs-options-'));
+  const node = await startNode({ name: 'a', data, cluster: { a: address }, log() {} });
+  t.after(() => node.stop());
+  await node.ready();
+  const client = connect([address], { deadlineMs: PATIENCE_MS });
+  t.after(() => client.close());
+  const { memory } = JSON.parse(Buffer.from(await client.statusOf(address)).toString());
+  assert.equal(memory.limitBytes, memoryPool().limitBytes);
+});
 
 it('each option of `startNode` reaches the node', { skip: slow }, async (t) => {
   const [root, port] = [mkdtempSync(join(tmpdir(), 'dkvs-options-')), await freePorts(4)];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dataBudgetOf } from '../../src/replica/space/memory-budget.ts';
+import { accountsOf } from '../../src/ledger/accounts.ts';
 import { page } from './documents.ts';
 
 /** Compares tables of the manual with the code and tests that they describe. */
@@ -27,7 +27,7 @@ test('Sizing has the data budgets that nodes compute', () => {
   const rows = rowsOf('docs/operating/sizing.md', '| memory limit |');
   assert.ok(rows.length > 0);
   for (const [limit, budget] of rows)
-    assert.equal(bytesOf(budget!), dataBudgetOf(bytesOf(limit!)), limit);
+    assert.equal(bytesOf(budget!), accountsOf(bytesOf(limit!)).data, limit);
 });
 
 const CLIENTS = 'docs/from-redis/clients.md';

@@ -6,6 +6,7 @@ import { BlockedHeap } from './blocked-heap.ts';
 import { memoryPool, nodeLimit } from './memory-limit.ts';
 import { memoryLimitLine } from './memory-limit-line.ts';
 import { anonymousBytes, residentSetBytes } from './resident-set.ts';
+import { findTrim } from './trim.ts';
 
 /** The limit is read again after this time, because a container can be resized while it runs. */
 const POOL_VALID_MS = 2000;
@@ -30,6 +31,7 @@ export class NodeMemory implements Memory {
   private available = Number.POSITIVE_INFINITY;
   private readAtMs = Number.NEGATIVE_INFINITY;
   private collect: ((options?: object) => void) | null = null;
+  private trim: (() => void) | null = null;
 
   /**
    * @param givenBytes as for `nodeLimit`
@@ -76,6 +78,11 @@ export class NodeMemory implements Memory {
       this.collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     else this.collect();
     setFlagsFromString('--no-optimize-for-size');
+  }
+
+  returnHoles(): void {
+    this.trim ??= findTrim() ?? (() => {});
+    this.trim();
   }
 
   /** The maximum of the young generation is fixed at the start, but its doubling can be switched off. */

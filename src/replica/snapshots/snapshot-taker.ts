@@ -315,8 +315,7 @@ export class SnapshotTaker {
   /** Follows the end of a walk, which may have kept much deleted data in memory, as after FLUSHALL. */
   private freeRetained({ state: { retainedBytes } }: Taking): void {
     const { memory } = this.context;
-    if (retainedBytes > memory.oldDataBytesMax + memory.lendableBytes)
-      memory.stateDropped(retainedBytes);
+    if (retainedBytes > memory.oldDataBytesMax + memory.lendableBytes) memory.stateDropped();
   }
 
   private finish(taking: Taking): void {

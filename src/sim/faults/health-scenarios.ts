@@ -1,5 +1,5 @@
 import type { Prng } from '../../base/prng.ts';
-import { DATA_SHARE_MIN } from '../../replica/space/memory-budget.ts';
+import { DATA_SHARE_MIN } from '../../ledger/accounts.ts';
 import { Violation } from '../observer.ts';
 import { pick } from '../pick.ts';
 import type { Fault, FaultWorld } from './fault.ts';

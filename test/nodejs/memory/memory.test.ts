@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { slow } from '../../amount.ts';
 
@@ -34,6 +34,28 @@ test('a thorough collection frees old objects on every Node.js', { skip: slow },
     for (let i = 0; i < 2; i++) memory.collectGarbage('thorough');
     console.log(String(memory.allocatedBytes()));`;
   assert.ok(Number(execFileSync(process.execPath, ['--input-type=module', '-e', source])) < 50e6);
+});
+
+test('the holes between buffers go back to the system, without a warning', {
+  skip: slow || (process.platform !== 'linux' && 'needs /proc'),
+}, () => {
+  const source = `
+    import { NodeMemory } from ${JSON.stringify(new URL('../../../src/nodejs/memory/memory.js', import.meta.url))};
+    const memory = new NodeMemory(null);
+    const emptyBytes = memory.residentBytes();
+    globalThis.kept = Array.from({ length: 2000 }, () => new Uint8Array(50_000).fill(1));
+    for (let i = 0; i < kept.length; i++) if (i % 10 < 9) kept[i] = null;
+    memory.collectGarbage();
+    memory.returnHoles();
+    console.log(String(memory.residentBytes() - emptyBytes));`;
+  const run = (...flags: string[]) =>
+    spawnSync(process.execPath, [...flags, '--input-type=module', '-e', source], {
+      encoding: 'utf8',
+    });
+  const { stderr, stdout } = run();
+  assert.equal(stderr, '');
+  assert.ok(Number(stdout) < 30e6, `${stdout} bytes are resident`);
+  assert.equal(run('--no-experimental-ffi').status, 0);
 });
 
 test('a node with little memory keeps its heap small and dense', { skip: slow }, () => {

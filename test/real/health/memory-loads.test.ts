@@ -4,8 +4,6 @@ import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../../src/sim/pick.ts';
 import { seeds } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
-import { defaultProfile } from '../default-profile.ts';
-import { PLAIN } from '../profile.ts';
 import { budgetOf, LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
 import { JEMALLOC, RUNTIMES, type Runtime, withBlockedHeap } from './runtimes.ts';
 
@@ -35,13 +33,9 @@ describe('a node stays within its memory limit', { skip }, () => {
     node.report('at the end');
   });
 
-  for (const { clients, profile } of [
-    { clients: 40, profile: defaultProfile() },
-    { clients: 200, profile: PLAIN },
-  ]) {
-    it(`and takes new keys after ${clients} clients have overwritten a large value`, async (t) => {
-      const node = await LimitedNode.start(t, RUNTIMES[0], LIMIT_BYTES, profile);
-      await fillAroundOverwrites(node, clients);
+  for (const clients of [40, 200]) {
+    it(`and takes new keys while ${clients} clients overwrite a large value`, async (t) => {
+      await fillAroundOverwrites(await LimitedNode.start(t), clients);
     });
   }
 
@@ -121,8 +115,17 @@ describe('a node stays within its memory limit', { skip }, () => {
 });
 
 async function fillAroundOverwrites(node: LimitedNode, clients: number): Promise<void> {
-  await node.sendAll(4, stepsFor(0.85), setString);
-  await node.sendAll(clients, 3 * clients, () => SET_LARGE);
+  await node.sendAll(4, stepsFor(0.9), setString);
+  let isLoaded = true;
+  const uploads = node
+    .sendAll(clients, 3 * clients, () => SET_LARGE)
+    .finally(() => {
+      isLoaded = false;
+    });
+  const addKeys = async () => {
+    for (let i = 0; isLoaded; i++) await node.sendAll(1, 1, () => ['SET', `small${i}`, 'v']);
+  };
+  await Promise.all([uploads, addKeys()]);
   await node.sendAll(1, stepsFor(0.05), (i) => setString(-1 - i));
   node.report('at the end');
 }

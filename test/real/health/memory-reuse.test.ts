@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { LimitedNode, MIB } from './limited-node.ts';
-import { IMAGE, JEMALLOC, RUNTIMES } from './runtimes.ts';
+import { IMAGE, RUNTIMES } from './runtimes.ts';
 
 const SMALL_LIMIT_BYTES = 256 * MIB;
 const BATCH = 50;
@@ -55,7 +55,7 @@ for (const runtime of RUNTIMES) {
       // A running snapshot keeps the flushed keys in memory. This one follows it.
       await node.sendDuringSnapshot(1, () => null);
       await node.send(4, push);
-      await node.assertUses(runtime === JEMALLOC ? 0.8 : 0.2);
+      await node.assertUses(0.8);
     });
 
     it('stays within its limit while the largest values follow a backlog', async (t) => {
@@ -67,10 +67,8 @@ for (const runtime of RUNTIMES) {
       ]);
       await node.assertUses(0.8);
       await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
-      const values = await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
-      // With glibc, as few as two values fit.
-      assert.ok(values > 0, 'every value was refused');
-      if (runtime === JEMALLOC) await node.assertUses(0.8);
+      await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
+      await node.assertUses(0.8);
     });
 
     it('stays within its limit while jobs and the largest values fill it by turns', async (t) => {
@@ -80,10 +78,9 @@ for (const runtime of RUNTIMES) {
         'TRANSACTION',
         ...batchOf((at) => ['4', 'HSET', `job:${i}:${at}`, 'data', 'v'.repeat(1100)]).flat(),
       ];
-      for (const [round, fill] of [push, add, push, add].entries()) {
+      for (const fill of [push, add, push, add]) {
         const batches = await node.send(4, fill);
-        // Once the largest values have left holes, the node may take few jobs.
-        if (round === 0) await node.assertUses(0.8);
+        await node.assertUses(0.8);
         // Each connection has ended with a refused batch, which has left a gap in the numbers.
         await node.sendAll(4, batches + 4, (i) =>
           fill === push
@@ -92,7 +89,7 @@ for (const runtime of RUNTIMES) {
         );
         const values = await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
         node.report(`after ${batches * BATCH} jobs and ${values} values`);
-        assert.ok(round > 0 || values > 0, 'every value was refused');
+        await node.assertUses(0.8);
         await node.sendAll(1, values, (i) => ['DEL', `k${i}`]);
       }
     });

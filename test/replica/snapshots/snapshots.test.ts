@@ -5,11 +5,11 @@ import { EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
 import type { Cells } from '../../../src/kv/memory/cells.ts';
 import type { ReplicatedState } from '../../../src/kv/replicated-state.ts';
+import { DATA_SHARE_MIN } from '../../../src/ledger/accounts.ts';
 import { NodeMemory } from '../../../src/nodejs/memory/memory.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { ReplicaContext } from '../../../src/replica/replica-context.ts';
 import { SnapshotInstaller } from '../../../src/replica/snapshots/snapshot-installer.ts';
-import { DATA_SHARE_MIN } from '../../../src/replica/space/memory-budget.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../world.ts';
 

@@ -16,19 +16,29 @@ class Process {
   memoryBytes = 0;
   gapBytes = 0;
   resident = 48;
+  /** The part of `resident` that the allocator can return. */
+  holes = 0;
+  /** The memory of the clients. It comes on top of `resident`, as the garbage does. */
+  load = 0;
   garbage = 0;
   isGarbageYoung = false;
   readonly collections: Collection[] = [];
+  readonly returned: number[] = [];
   private nowMs = 0;
   readonly budget = new MemoryBudget(
     {
       limitBytes: () => 1200 * MIB,
-      residentBytes: () => (this.resident + this.garbage) * MIB,
-      allocatedBytes: () => this.memoryBytes + this.garbage * MIB,
+      residentBytes: () => (this.resident + this.load + this.garbage) * MIB,
+      allocatedBytes: () => this.memoryBytes + (48 + this.load + this.garbage) * MIB,
       availableBytes: () => Number.POSITIVE_INFINITY,
       collectGarbage: (kind = 'full') => {
         this.collections.push(kind);
         if (kind !== 'young' || this.isGarbageYoung) this.garbage = 0;
+      },
+      returnHoles: () => {
+        this.returned.push(this.holes);
+        this.resident -= this.holes;
+        this.holes = 0;
       },
     },
     this,
@@ -98,10 +108,11 @@ describe('the budget of the data', () => {
     process.fill(1, 1);
     process.change(-600, -600, 0);
     process.fill(1, 1);
-    assert.ok(process.resident > 1100 && process.resident < 1115);
+    assert.deepEqual([process.resident, process.memoryBytes / MIB], [1117, 469]);
     assert.deepEqual(process.problems, ['memory-full', 'memory-fragmented']);
     process.change(-200, -200, 0);
-    assert.equal(process.fill(1, 0), 200);
+    process.fill(1, 0);
+    assert.equal(process.memoryBytes / MIB, 466);
     process.change(0, 0, -200);
     assert.deepEqual(process.problems, []);
   });
@@ -115,52 +126,70 @@ describe('the budget of the data', () => {
     assert.ok(process.resident > 1100 && process.resident < 1140, `${process.resident} MiB`);
   });
 
-  it('ends early enough for the load if the data takes more than its estimate', () => {
-    const process = new Process();
-    process.fill(1, 1.25);
-    assert.ok(process.resident > 1050 && process.resident < 1065);
-  });
-
-  it('is not reported as fragmented if a restart would gain little', () => {
-    const process = new Process();
-    assert.ok(process.fill(1, 1.22) < 840);
-    assert.deepEqual(process.problems, ['memory-full']);
-  });
-
-  it('is not lost to a peak that had nothing to do with the data', () => {
-    const process = new Process();
-    process.change(0, 0, 1120);
-    assert.equal(process.fill(1, 0), 852);
-  });
-
-  it('returns when a peak during which the data grew has passed', () => {
-    const process = new Process();
-    process.change(500, 500, 1010);
-    process.change(5, 5, 60);
-    assert.equal(process.fill(1, 0), 0);
-    process.change(0, 0, -40);
-    assert.ok(process.fill(1, 0) > 200);
-  });
-
-  it('is not lost when an emptied process returns to its earlier size', () => {
-    for (const dip of [60, 100, 200]) {
+  it('depends on the present size of the process, not on the way there', () => {
+    const budgets = [[], [1190], [900, 1130, 1000, 1160]].map((sizes) => {
       const process = new Process();
-      process.fill(1, 1);
-      process.change(-852, -852, 270);
-      process.change(0, 0, -dip);
-      process.change(10, 10, dip);
-      assert.ok(process.fill(1, 0) > 700, `after it was smaller by ${dip} MiB`);
-    }
+      for (const size of [...sizes, 1115]) {
+        process.change(15, 15, size - process.resident);
+        process.change(-15, -15, 0);
+      }
+      return process.budget.budgetBytes;
+    });
+    assert.equal(new Set(budgets).size, 1);
   });
 
-  it('is not lost to a peak of the load after the data has stopped growing', () => {
+  it('leaves an emptied node less, the closer the process is to its limit', () => {
+    const fitting = [1100, 1110, 1120, 1130, 1140].map((resident) => {
+      const process = new Process();
+      process.change(5, 5, resident - 48);
+      return 5 + process.fill(1, 0);
+    });
+    assert.deepEqual(fitting, [852, 625, 398, 171, 5]);
+  });
+
+  it('is whole during a load, until the process is about to reach its limit', () => {
+    const process = new Process();
+    process.change(800, 800, 830);
+    const budgetWith = (load: number) => {
+      process.load = load;
+      process.change(0, 0, 0);
+      return Math.round(process.budget.budgetBytes / MIB);
+    };
+    assert.deepEqual([250, 272, 275, 500, 0].map(budgetWith), [852, 852, 800, 800, 852]);
+  });
+
+  it('stays close to the data that it stops, so that locks and workers keep their margin', () => {
+    const process = new Process();
+    process.change(426, 426, 1075);
+    assert.equal(process.budget.dataBytesMax / MIB, 421.75);
+  });
+
+  it('is whole again when the allocator has returned its holes, in parts', () => {
     const process = new Process();
     process.fill(1, 1);
-    process.change(-852, -852, 230);
-    process.change(0, 0, -20);
-    process.change(10, 10, 20);
-    process.change(0, 0, 12);
-    assert.ok(process.fill(1, 0) > 700);
+    for (let step = 0; step < 852; step++) {
+      process.holes++;
+      process.change(-1, -1, 0);
+    }
+    assert.deepEqual(process.returned, [151, 151, 151, 151, 151]);
+    assert.equal(process.fill(1, 1), 852);
+  });
+
+  it("doesn't ask again for holes that the allocator can't return", () => {
+    const process = new Process();
+    process.change(100, 100, 1080);
+    for (let step = 0; step < 100; step++) process.change(0, 0, 0);
+    assert.deepEqual(process.returned, [0]);
+  });
+
+  it('gets the headroom back when a load ends, and nothing else happens', () => {
+    const process = new Process();
+    process.load = 260;
+    process.change(800, 800, 800);
+    Object.assign(process, { load: 0, garbage: 260 });
+    for (let step = 0; step < 200; step++) process.change(0, 0, 0);
+    assert.equal(process.budget.headroomBytes / MIB, 252);
+    assert.equal(process.collections.length, 2);
   });
 
   it('is lent to clients only as far as the process can grow', () => {
@@ -207,120 +236,6 @@ describe('the budget of the data', () => {
     Object.assign(process, { garbage: 50, isGarbageYoung: true });
     process.change(0, 0, -50);
     assert.deepEqual([process.garbage, process.collections], [0, ['young']]);
-  });
-
-  it('has a thorough collection whenever the data has halved', () => {
-    const process = new Process();
-    process.change(800, 800, 900);
-    for (let step = 0; step < 100; step++) process.change(-8, -8, 0);
-    for (let step = 0; step < 100; step++) process.change(0, 0, 0);
-    assert.deepEqual(process.collections, Array(4).fill('thorough'));
-  });
-
-  it('leaves an emptied node less, the closer the process is to its limit', () => {
-    const fitting = [1090, 1110, 1120, 1130].map((resident) => {
-      const process = new Process();
-      process.change(5, 5, resident - 48);
-      return 5 + process.fill(1, 0);
-    });
-    assert.deepEqual(fitting, [746, 481, 216, 5]);
-  });
-
-  it('ends with the headroom if the data grows in leaps, also between small writes', () => {
-    const process = new Process();
-    process.change(0, 0, 1020);
-    process.change(15, 15, 15);
-    process.change(2, 2, 27);
-    assert.deepEqual([process.resident, process.fill(1, 0)], [1110, 0]);
-    process.change(-17, -17, -100);
-    process.change(5, 5, 110);
-    assert.ok(process.fill(1, 0) > 200, 'leaps are forgotten once the process has shrunk');
-  });
-
-  it('ends for leaps while there is headroom for one more long value', () => {
-    const isOpenAfter = (rise: number) => {
-      const process = new Process();
-      process.change(0, 0, 1020);
-      process.change(15, 15, rise);
-      return process.fill(1, 0) > 0;
-    };
-    assert.deepEqual([isOpenAfter(27), isOpenAfter(29)], [true, false]);
-  });
-
-  for (const [when, riseBefore] of [
-    ['with each leap', 0],
-    ['just before each leap', 15],
-  ] as const) {
-    it(`ends for leaps below an earlier peak, if the process rises ${when}`, () => {
-      const process = new Process();
-      process.change(0, 0, 1120);
-      process.change(0, 0, -120);
-      while (process.dataBytes < process.budget.dataBytesMax) {
-        process.change(0, 0, riseBefore);
-        process.change(15, 15, 15 - riseBefore);
-      }
-      assert.equal(process.resident, 1108);
-    });
-  }
-
-  it('is not lost when the process returns to an earlier peak after the leaps', () => {
-    for (const written of [0, 20]) {
-      const process = new Process();
-      process.change(0, 0, 1070);
-      process.change(0, 0, -50);
-      for (let leap = 0; leap < 2; leap++) process.change(15, 15, 0);
-      for (let step = 0; step < written; step++) process.change(1, 1, 0);
-      process.change(0, 0, 40);
-      assert.equal(process.resident, 1108);
-      assert.ok(process.fill(1, 0) > 650);
-    }
-  });
-
-  it('is open to leaps that fit into the holes of a process without headroom', () => {
-    const process = new Process();
-    process.change(0, 0, 1060);
-    for (let leap = 0; leap < 10; leap++) process.change(15, 15, 0);
-    assert.ok(process.fill(1, 0) > 0);
-  });
-
-  it('is open to a leap after a load that has come and gone', () => {
-    const process = new Process();
-    for (const peak of [1090, -30]) process.change(0, 0, peak);
-    process.change(15, 15, 0);
-    for (const load of [30, -30]) process.change(0, 0, load);
-    process.change(15, 15, 0);
-    assert.ok(process.fill(1, 0) > 700);
-  });
-
-  it('is open to leaps that replace deleted ones, whatever has raised the process meanwhile', () => {
-    const process = new Process();
-    process.change(0, 0, 1020);
-    for (let leap = 0; leap < 3; leap++) process.change(15, 15, 0);
-    process.change(-45, -45, 0);
-    process.change(0, 0, 40);
-    for (let leap = 0; leap < 3; leap++) process.change(15, 15, 0);
-    assert.ok(process.fill(1, 0) > 0);
-  });
-
-  it('forgets a single leap once much data has followed in small writes', () => {
-    const process = new Process();
-    process.change(0, 0, 1020);
-    process.change(15, 15, 15);
-    for (let step = 0; step < 100; step++) process.change(1, 1, 0);
-    process.change(2, 2, 27);
-    assert.equal(process.resident, 1110);
-    assert.ok(process.fill(1, 0) > 300);
-  });
-
-  it('gets the flushed data back that a snapshot has held', () => {
-    const process = new Process();
-    process.fill(1, 1);
-    process.change(-852, -852, 0);
-    assert.ok(process.fill(1, 1) < 300);
-    process.budget.stateDropped(852 * MIB);
-    process.change(0, 0, 0);
-    process.fill(1, 0);
-    assert.equal(process.memoryBytes, 852 * MIB);
   });
 
   it('holds a second state if both fit into it', () => {
