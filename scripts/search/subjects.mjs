@@ -54,6 +54,7 @@ export const PARTS = [
   row('playground/visitors', 20, 'in random visits'),
   row('protocol/trunk/fuzz', 20, 'seed '),
   row('raft/torture', 200, 'random faults'),
+  row('real/health/careless/careless'),
   row('real/health/memory-loads', 1, 'restarts of seed'),
   row('replica/lateness/slow-elections', 20),
   row('replica/space/borrowed-space', 20, 'seed '),
