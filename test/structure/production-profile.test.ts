@@ -9,7 +9,6 @@ import { importsOf, ROOT, type SourceFile, sourcesBelow } from './sources.ts';
 /** The files of the profile's families that have a cluster without it, and why. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   'test/real/gateway/faults/local-cluster.test.ts': 'it tests `dkvs cluster`, which has no users',
-  'test/real/health/memory-loads.test.ts': "200 uploads with TLS can exceed a full node's reserve",
   'test/real/replica/slow-links.test.ts': 'a large write crosses the link with and without TLS',
   'test/real/server/attacks.test.ts': 'TLS would refuse the invalid input at its first byte',
 };
