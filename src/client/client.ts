@@ -137,7 +137,7 @@ export class Client {
     const seeds = options.nodes.map(addressOf);
     this.nodes = new Nodes(this.transport, this.attemptMs, seeds, this.sessions);
     this.calls = new Calls(this.transport, this.nodes, this.attemptMs);
-    this.order = new KeyOrder(transport.clock, this.calls);
+    this.order = new KeyOrder(transport.clock, this.calls, this.sessions);
     const lines = new WaitingLines(this.transport, this.nodes);
     this.blocking = new BlockingCalls(transport.clock, this.calls, lines, this.sessions);
   }
@@ -149,7 +149,7 @@ export class Client {
    */
   async command(args: readonly Argument[], options: CommandOptions = {}): Promise<RespValue> {
     const checked = checkedOptions('command', options, COMMAND_OPTIONS);
-    return (await this.ask(commandOf(args), checked)).take().value;
+    return (await this.ask(commandOf(args), { ...checked, ownsBytes: true })).take().value;
   }
 
   /**
@@ -284,6 +284,11 @@ export class Client {
     return this.closed;
   }
 
+  /** Whether the next write goes into a session. @internal */
+  get hasSession(): boolean {
+    return this.sessions?.isOpen === true;
+  }
+
   /** Whether a command with priority could overtake a write, or a call on any key. @internal */
   get hasPending(): boolean {
     return this.lastWrite !== null || !this.order.isEmpty;
@@ -333,7 +338,7 @@ export class Client {
 
   /**
    * `command` without a promise of its own, for the rest of this library.
-   * @param args the list must not change afterwards; bytes in it are copied
+   * @param args the list must not change afterwards; bytes in it are copied, except with `ownsBytes`
    * @param only sends the command only to this node, and only once
    * @internal
    */
@@ -381,8 +386,9 @@ export class Client {
     deadlineMs: number,
     reads: ReadLevel | undefined,
     recipient: Recipient,
-    { hasPriority = false, isPoll = false, isWakeUp = false }: OwnCommandOptions = {},
+    own: OwnCommandOptions = {},
   ): PendingCall | null {
+    const { hasPriority = false, isPoll = false, isWakeUp = false, orderedAs, ownsBytes } = own;
     const name = nameOf(args);
     const kind = kindOf(name);
     checkedDeadline(deadlineMs);
@@ -400,25 +406,25 @@ export class Client {
       this.transport.clock.soon(() => recipient.ended({ kind: 'refused', text: refusal }));
       return null;
     }
-    const own = kept(args);
-    const waiting = BlockingRequest.of(name, own, this.transport.clock);
+    const words = ownsBytes ? args : kept(args);
+    const waiting = BlockingRequest.of(name, words, this.transport.clock);
     if (waiting !== null) {
       return this.blocking.begin(waiting, { ...options, deadlineMs, isWakeUp }, recipient);
     }
     const level = checkedLevel(reads);
     const { sessions } = this;
     const isOnce = sessions !== null && kind === 'write' && only === null;
-    const hasLevel = kind === 'read' && level !== undefined;
     const request = isOnce
-      ? new Write(sessions, own)
-      : hasLevel
-        ? new Read(level, own, isPoll)
+      ? new Write(sessions, words)
+      : kind === 'read'
+        ? new Read(level, words, isPoll)
         : encodeRequest(args);
     if (hasPriority)
       return this.calls.search(request, { ...options, hasPriority }, deadlineAtMs, recipient, null);
     if (kind !== 'read' && recipient instanceof Answer) this.lastWrite = recipient;
-    const isOrdered = only === null && !(hasLevel && level === 'stale');
-    const keys = isOrdered ? keysOf(name, args) : [];
+    const isOrdered =
+      only === null && orderedAs !== null && !(request instanceof Read && request.isStale);
+    const keys = typeof orderedAs === 'string' ? [orderedAs] : isOrdered ? keysOf(name, args) : [];
     return keys.length === 0
       ? this.calls.begin(request, options, deadlineAtMs, recipient)
       : this.order.begin(keys, request, options, deadlineAtMs, recipient);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { defaultLimits } from '../../src/base/limits.ts';
 import { KeyOrder, type OrderedCall } from '../../src/client/calls/key-order.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError } from '../../src/client/errors.ts';
@@ -137,8 +138,13 @@ describe('commands of one client on one key', () => {
     assert.deepEqual(texts([first, second]), [':1', ':2']);
   });
 
-  for (const exactlyOnce of [true, false]) {
-    test(`stay in order through faults, ${exactlyOnce ? 'with' : 'without'} a session`, {
+  for (const [exactlyOnce, readShare] of [
+    [true, 0.15],
+    [true, 0.5],
+    [false, 0.15],
+  ] as const) {
+    const session = `${exactlyOnce ? 'with' : 'without'} a session`;
+    test(`stay in order through faults, ${session}, if ${readShare} of them are reads`, {
       skip: slow,
     }, () => {
       for (const seed of seeds(amount(6, 60))) {
@@ -149,7 +155,7 @@ describe('commands of one client on one key', () => {
           for (let step = 0; step < steps; step++) {
             for (let burst = random.below(8); burst > 0; burst--) {
               const key = `k${random.below(3)}`;
-              const isRead = random.chance(0.15);
+              const isRead = random.chance(readShare);
               const args = isRead ? ['LINDEX', key, '-1'] : ['RPUSH', key, `${calls.length}`];
               calls.push({ key, isRead, called: client.call(...args) });
             }
@@ -194,6 +200,77 @@ describe('commands of one client on one key', () => {
       }
     });
   }
+});
+
+describe('reads and writes of one key by turns', () => {
+  for (const reads of ['index', 'log', undefined] as const) {
+    test(`take less time for 200 pairs than for 10 single writes, at level ${reads}`, {
+      skip: slow,
+    }, () => {
+      const { world, client } = start(8, { ...LIBRARY, reads });
+      const startMs = world.scheduler.nowMs;
+      for (let i = 0; i < 10; i++) client.ask('SET', 'n', '0');
+      const serialMs = world.scheduler.nowMs - startMs;
+      const calls = Array.from({ length: 200 }, () => {
+        const read = client.call('GET', 'n');
+        client.call('INCR', 'n');
+        return read;
+      });
+      client.finish();
+      assert.deepEqual(
+        texts(calls),
+        calls.map((_, i) => `$${i}`),
+      );
+      assert.ok(world.scheduler.nowMs - startMs < 2 * serialMs);
+    });
+  }
+
+  test('keep their order and their session while the value outgrows the session', {
+    skip: slow,
+  }, () => {
+    const { world, client } = start(9, LIBRARY, defaultLimits);
+    client.client.warn = assert.fail;
+    const calls = Array.from({ length: 60 }, (_, i) => {
+      if (i % 10 === 9) world.run(1);
+      client.call('APPEND', 'k', 'x'.repeat(4000));
+      return client.call('GET', 'k');
+    });
+    client.finish();
+    assert.deepEqual(
+      calls.map(({ text }) => text!.length - 1),
+      calls.map((_, i) => 4000 * (i + 1)),
+    );
+  });
+
+  test('return a reply that is unexpectedly too long for the session', { skip: slow }, () => {
+    const { client } = start(10, LIBRARY, defaultLimits);
+    client.ask('HSET', 'h', 'short', 'x', 'long', 'x'.repeat(1_500_000));
+    const calls = ['short', 'long', 'short'].map((field) => {
+      const read = client.call('HGET', 'h', field);
+      client.call('HINCRBY', 'h', 'n', '1');
+      return read;
+    });
+    client.finish();
+    assert.deepEqual(
+      calls.map(({ text }) => text!.length - 1),
+      [1, 1_500_000, 1],
+    );
+  });
+
+  test('still read while the memory is full', { skip: slow }, () => {
+    const { client } = start(11);
+    client.ask('SET', 'k', 'old');
+    assert.equal(client.ask('CONFIG', 'SET', 'maxmemory', '1'), '+OK');
+    const calls = Array.from({ length: 5 }, () => [
+      client.call('GET', 'k'),
+      client.call('APPEND', 'k', 'x'.repeat(1000)),
+    ]);
+    client.finish();
+    for (const [read, write] of calls) {
+      assert.equal(read!.text, '$old');
+      assert.match(write!.text!, /^-OOM/);
+    }
+  });
 });
 
 describe('a command that has to be retried', () => {
@@ -255,6 +332,33 @@ describe('a command that has to be retried', () => {
     );
     assert.deepEqual(await run('SET k 1', 'GET k'), ['ok', 'ok']);
     assert.deepEqual(received(), ['2 SET k 1', 'GET k', '3 SET k 1', 'GET k']);
+  });
+
+  const BY_TURNS = ['GET k', 'SET k 1', 'GET k', 'SET k 2', 'GET k'];
+
+  test('gets the stored reply if it is a read that a write has followed', async () => {
+    const { received, run } = await scripted((words) => (words === 'SET k 1' ? reset : '+OK\r\n'));
+    assert.deepEqual(await run(...BY_TURNS), ['ok', 'ok', 'ok', 'ok', 'ok']);
+    const sent = ['GET k', '2 SET k 1', '3 GET k', '4 SET k 2', 'GET k'];
+    assert.deepEqual(received(), [...sent, 'ONCE OPEN', '2', '3', '4', 'GET k']);
+  });
+
+  test('fails rather than see a later write, if the session has dropped its reply', async () => {
+    const { received, run } = await scripted((words, sequence) => {
+      if (words === 'SET k 1') return reset;
+      return words === '' && sequence === 3 ? '-REPLYTOOLONG it was too long\r\n' : '+OK\r\n';
+    });
+    const [, , read, write] = await run(...BY_TURNS.slice(0, 4));
+    assert.ok(read instanceof UnavailableError, String(read));
+    assert.deepEqual([write, received().at(-1)], ['ok', '4']);
+  });
+
+  test('is a plain read again if the log refuses it', async () => {
+    const { received, run } = await scripted((_, sequence) =>
+      sequence === 3 || sequence === 4 ? '-TRYAGAIN log is full\r\n' : '+OK\r\n',
+    );
+    assert.deepEqual(await run(...BY_TURNS.slice(0, 4)), ['ok', 'ok', 'ok', 'ok']);
+    assert.deepEqual(received().slice(2), ['3 GET k', '4 SET k 2', 'GET k', '5 SET k 2']);
   });
 
   test('lets those that wait for it end by their deadline, their signal, or with the client', async () => {

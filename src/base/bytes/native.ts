@@ -27,6 +27,11 @@ for (let at = 256; at < crcTables.length; at++) {
   crcTables[at] = crcTables[c & 0xff]! ^ (c >>> 8);
 }
 
+/** The codes of a short text are collected in the list of its length. V8 passes such a list to a function
+ *  faster than a typed array. */
+const codeLists = Array.from({ length: 65 }, (_, length) => Array<number>(length).fill(0));
+const CODES_PER_CALL = 4096;
+
 export const portableNative: Native = {
   crc32(bytes, from, to, seed) {
     const tables = crcTables;
@@ -47,9 +52,17 @@ export const portableNative: Native = {
     return true;
   },
   byteString(bytes, from, to) {
+    const end = Math.min(to, bytes.length);
+    const codes = codeLists[Math.max(0, end - from)];
+    if (codes !== undefined) {
+      for (let i = 0; i < codes.length; i++) codes[i] = bytes[from + i]!;
+      return String.fromCharCode.apply(null, codes);
+    }
     let text = '';
-    for (let at = from; at < to; at += 4096) {
-      text += String.fromCharCode(...bytes.subarray(at, Math.min(to, at + 4096)));
+    for (let at = from; at < end; at += CODES_PER_CALL) {
+      // Spreading would run an iterator, which takes several times as long.
+      const part = bytes.subarray(at, Math.min(end, at + CODES_PER_CALL));
+      text += Reflect.apply(String.fromCharCode, null, part);
     }
     return text;
   },

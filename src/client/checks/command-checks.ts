@@ -17,7 +17,10 @@ import {
 
 /** Checks the words of a command, and copies them. @throws UsageError */
 export const commandOf = (args: readonly unknown[]): Argument[] =>
-  Array.from(listOf(args, 'the command'), (arg, i) => argumentOf(arg, `argument ${i}`));
+  [...listOf(args, 'the command')].map((arg, i) =>
+    // Making the name for the error would take longer than checking a text.
+    typeof arg === 'string' && arg.isWellFormed() ? arg : argumentOf(arg, `argument ${i}`),
+  );
 
 export const STALE_OPTIONS: OptionRules<Omit<CommandOptions, 'reads'>> = {
   deadlineMs: checkedDeadline,

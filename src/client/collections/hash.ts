@@ -3,6 +3,7 @@ import { listOf, type Pairs, pairsOf, textOf } from '../checks/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { amountOf, sumIn } from '../context/exact-numbers.ts';
 import type { JsonValues, Write } from '../context/json-values.ts';
+import { decodeAll, isPromise } from '../context/schema.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { KEYS_MAX } from '../values/values.ts';
 import { Collection, scanned } from './collection.ts';
@@ -30,7 +31,7 @@ class HashReads<T> extends Collection {
       pages.push(this.read(['HMGET', this.key, ...names.slice(at, at + KEYS_MAX)]));
     }
     const texts = (await Promise.all(pages)).flat();
-    return await Promise.all(texts.map((text) => this.json.decodeOrNull(text)));
+    return await decodeAll(texts, (text) => (text === null ? null : this.json.decode(text)));
   }
 
   /** Whether the field exists. */
@@ -47,7 +48,8 @@ class HashReads<T> extends Collection {
   async *entries(): AsyncGenerator<[string, T], void, undefined> {
     for await (const page of scanned(this.read, 'HSCAN', this.key)) {
       for (let at = 0; at < page.length; at += 2) {
-        yield [page[at]!, await this.json.decode(page[at + 1]!)];
+        const value = this.json.decode(page[at + 1]!);
+        yield [page[at]!, isPromise(value) ? await value : value];
       }
     }
   }

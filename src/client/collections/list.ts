@@ -1,6 +1,7 @@
 import { ANY, LIST, limitArguments } from '../checks/argument-counts.ts';
 import { bytesIn, type Caller } from '../context/caller.ts';
 import type { JsonValues, Write } from '../context/json-values.ts';
+import { decodeAll } from '../context/schema.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { Collection, integerOf, Pager } from './collection.ts';
 
@@ -25,7 +26,7 @@ class ListReads<T> extends Collection {
   /** As `slice` of an array: `end` isn't included, and negative indexes count from the end. */
   async slice(start = 0, end?: number): Promise<T[]> {
     const texts = await this.read<string[]>(['LRANGE', this.key, ...rangeOf(start, end)]);
-    return await Promise.all(texts.map(async (text) => await this.json.decode(text)));
+    return await decodeAll(texts, (text) => this.json.decode(text));
   }
 
   /** How many values there are. */
@@ -40,7 +41,7 @@ class ListReads<T> extends Collection {
       const texts = await pager.read((size) =>
         this.read<string[]>(['LRANGE', this.key, ...rangeOf(at, at + size)]),
       );
-      for (const text of texts) yield await this.json.decode(text);
+      for (const text of texts) yield this.json.decode(text);
       if (texts.length < pager.size) return;
     }
   }

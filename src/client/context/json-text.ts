@@ -119,8 +119,6 @@ function hasPrivateData(value: object, prototype: object): boolean {
   return false;
 }
 
-/** Matches all JSON that can have a number beyond 2^53, other than one with a short exponent. */
-const MAY_BE_LARGE = /(?:^|[\s:,[-])\d{16}|\d[eE]\+?\d{3}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
@@ -135,7 +133,7 @@ export function valueIn(text: string, key: string, subject: string): unknown {
   } catch {
     throw withKey(key, new UsageError(`${subject} has a value that isn't JSON`));
   }
-  if (!MAY_BE_LARGE.test(text)) return value;
+  if (!hasLargeNumber(value)) return value;
   for (const [token] of text.matchAll(STRING_OR_NUMBER)) {
     if (token.startsWith('"') || !isChanged(token, Number(token))) continue;
     const place = nameOf(pathTo(Number(token), value) ?? []);
@@ -143,6 +141,18 @@ export function valueIn(text: string, key: string, subject: string): unknown {
     throw withKey(key, new UsageError(`${problem}. Read it as text, and store it as a string.`));
   }
   return value;
+}
+
+/** Whether parsed JSON has a number of 2^53 or more. Searching its text would take longer than parsing it. */
+function hasLargeNumber(parsed: unknown): boolean {
+  for (const left = [[parsed]]; left.length > 0;) {
+    for (const part of left.pop()!) {
+      if (typeof part === 'number' && Math.abs(part) > Number.MAX_SAFE_INTEGER) return true;
+      if (typeof part === 'object' && part !== null)
+        left.push(Array.isArray(part) ? part : Object.values(part));
+    }
+  }
+  return false;
 }
 
 /** A number that JavaScript has written itself is right, and a fraction becomes the nearest one. */

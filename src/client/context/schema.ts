@@ -59,6 +59,21 @@ export function schemaOf(schema: unknown): unknown {
   throw new UsageError(`the schema must be a function or a Standard Schema, not ${shown(schema)}`);
 }
 
+/** Decodes all items, and makes promises only for an asynchronous schema. Every rejection is handled. */
+export function decodeAll<Item, T>(
+  items: readonly Item[],
+  decode: (item: Item, at: number) => T | Promise<T>,
+): T[] | Promise<T[]> {
+  const results = items.map((item, at) => {
+    try {
+      return decode(item, at);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  });
+  return results.some(isPromise) ? Promise.all(results) : (results as T[]);
+}
+
 /**
  * Parses stored JSON and applies the schema. The result is a promise only if the schema is asynchronous.
  * @param subject names the value in the message of an error

@@ -10,6 +10,7 @@ import { jsonOf } from '../context/json-text.ts';
 import { isOutage } from '../context/outage.ts';
 import { plainReply } from '../context/plain-reply.ts';
 import {
+  decodeAll,
   isPromise,
   parsed,
   type Schema,
@@ -140,10 +141,8 @@ export class TypedMap<T, Input = never> {
     if (given.length === 0) return [];
     const command = ['MGET', ...given.map((key) => keyOf(this.fullKey(key)))];
     const replies = listIn(await this.caller.ask(command));
-    return await Promise.all(
-      replies.map(async (reply, i) =>
-        reply.kind === 'bulk' ? await this.decoded(given[i]!, reply.bytes) : null,
-      ),
+    return await decodeAll(replies, (reply, i) =>
+      reply.kind === 'bulk' ? this.decoded(given[i]!, reply.bytes) : null,
     );
   }
 

@@ -14,6 +14,7 @@ import { asText, type Codec } from '../context/codec.ts';
 import { amountOf, sumIn } from '../context/exact-numbers.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
+import type { OwnCommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysWith } from './key-scan.ts';
 import { copiedOptions, type PageOptions, rangeOf } from './page-options.ts';
@@ -62,6 +63,9 @@ export interface Entry<V> {
   readonly expiresAt: number | null;
 }
 
+/** For commands whose bytes were all copied when their arguments were checked. */
+const OWNS_BYTES: OwnCommandOptions = { ownsBytes: true };
+
 /** The library puts at most this many keys into one command. */
 export const KEYS_MAX = 500;
 
@@ -91,7 +95,7 @@ export class Values<V> {
    * @returns one for each key, in the same order; null for a missing key
    */
   async getMany(keys: readonly Plain[]): Promise<(V | null)[]> {
-    const given = Array.from(listOf(keys, 'the keys'), (key) => keyOf(key));
+    const given = [...listOf(keys, 'the keys')].map((key) => keyOf(key));
     const replies = await Promise.all(pages(given).map((page) => this.valuesOf(page)));
     return replies
       .flat()
@@ -115,7 +119,7 @@ export class Values<V> {
   async set(key: Plain, value: Plain, options?: SetOptions): Promise<boolean> {
     const args = ['SET', keyOf(key), this.codec.encode(value, 'the value')];
     if (options !== undefined) args.push(...wordsOf(checkedOptions('set', options, SET_OPTIONS)));
-    return (await this.caller.ask(args)).take().value.kind !== 'null';
+    return (await this.caller.ask(args, OWNS_BYTES)).take().value.kind !== 'null';
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Arena } from '../../base/bytes/arena.ts';
 import { ByteWriter, copyBytes } from '../../base/bytes/bytes.ts';
-import { utf8Encode } from '../../base/bytes/utf8.ts';
+import { utf8Encode, writeIfAscii } from '../../base/bytes/utf8.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { writeDigits } from '../../base/numbers/digits.ts';
 
@@ -9,8 +9,6 @@ export type RequestWords = readonly (string | Uint8Array)[];
 
 /** An estimate, usually too high, of the RESP framing bytes of one request. */
 const REQUEST_BYTES = 64;
-/** Texts up to this length are written byte by byte. Longer ones go to the platform's UTF-8 encoder. */
-const SHORT_LENGTH_MAX = 128;
 const ARRAY = 0x2a;
 const BULK = 0x24;
 const CR = 0x0d;
@@ -40,8 +38,8 @@ export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
 
 /** Encodes several requests one after another. Those that are already encoded are copied. */
 export function encodeRequests(requests: readonly (RequestWords | Uint8Array)[]): Uint8Array {
-  const [first = []] = requests;
-  return write(new ByteWriter(requests.length * sizeOf(first)), requests).view();
+  const bytes = requests.reduce((sum, request) => sum + sizeOf(request), 0);
+  return write(new ByteWriter(bytes), requests).view();
 }
 
 function write(out: ByteWriter, requests: readonly (RequestWords | Uint8Array)[]): ByteWriter {
@@ -54,9 +52,7 @@ function write(out: ByteWriter, requests: readonly (RequestWords | Uint8Array)[]
     for (const word of words) {
       loopStep();
       if (typeof word !== 'string') writeBulk(out, word);
-      else if (word.length > SHORT_LENGTH_MAX || !writeAscii(out, word)) {
-        writeBulk(out, utf8Encode(word));
-      }
+      else if (!writeAscii(out, word)) writeBulk(out, utf8Encode(word));
     }
   }
   return out;
@@ -76,7 +72,7 @@ function writeBulk(out: ByteWriter, bytes: Uint8Array): void {
 }
 
 /**
- * Writes a short text byte by byte, which is several times faster than calling an encoder.
+ * Writes a text in place, which is several times faster than encoding and copying it.
  * @returns false if it isn't ASCII, and nothing was written
  */
 function writeAscii(out: ByteWriter, text: string): boolean {
@@ -84,15 +80,11 @@ function writeAscii(out: ByteWriter, text: string): boolean {
   writeLength(out, BULK, text.length);
   out.reserve(text.length + 2);
   const { bytes } = out;
-  let at = out.length;
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit >= 0x80) {
-      out.length = before;
-      return false;
-    }
-    bytes[at++] = unit;
+  if (!writeIfAscii(bytes, out.length, text)) {
+    out.length = before;
+    return false;
   }
+  let at = out.length + text.length;
   bytes[at++] = CR;
   bytes[at++] = LF;
   out.length = at;
