@@ -1,5 +1,6 @@
+import { shortLived } from '../base/bytes/arena.ts';
 import { byteString, EMPTY_BYTES } from '../base/bytes/bytes.ts';
-import { utf8Encode } from '../base/bytes/utf8.ts';
+import { utf8Encode, writeIfAscii } from '../base/bytes/utf8.ts';
 import { DATABASES } from '../base/limits.ts';
 import { textOf } from '../nodejs/quoting.ts';
 
@@ -44,6 +45,7 @@ export interface FieldExpiry {
 
 /** The JSON fields that hold the elements of a collection. They are named after Redis's types. */
 const COLLECTIONS = ['hash', 'set', 'zset', 'list', 'stream'] as const;
+const COLLECTIONS_64 = COLLECTIONS.map((name) => `${name}64`);
 export type CollectionType = (typeof COLLECTIONS)[number];
 
 /** The name of the JSON field that maps the expiring fields of a hash to their expiry times. */
@@ -70,14 +72,12 @@ export function encodeLine({ database = 0, key, content, expiresAtMs }: Exported
 function encodeContent(content: Content): string {
   if (content.type === 'string') return encodeField('value', content.value);
   const { type, elements, expiries, hasMore, offset } = content;
-  const all = elements.flat();
-  const isShort = all.reduce((sum, { length }) => sum + length, 0) <= TEXT_BYTES_MAX;
-  const isText = isShort && all.every((bytes) => textOf(bytes) !== null);
-  const show = (bytes: Uint8Array) => JSON.stringify(isText ? textOf(bytes) : base64(bytes));
-  const shown = elements
-    .map((element) => element.map(show))
-    .map((texts) => (type === 'stream' ? `[${texts.join(',')}]` : texts.join(':')))
-    .join(',');
+  let bytes = 0;
+  for (const element of elements) for (const { length } of element) bytes += length;
+  const asText = bytes <= TEXT_BYTES_MAX ? encodeElements(content, textOf) : null;
+  const isText = asText !== null;
+  const shown = asText ?? encodeElements(content, base64)!;
+  const show = (field: Uint8Array) => JSON.stringify(isText ? textOf(field) : base64(field));
   const whole = arePairs(type) ? `{${shown}}` : `[${shown}]`;
   const times = expiries.map(({ field, expiresAtMs }) => `${show(field)}:${expiresAtMs}`).join(',');
   const expiry = times === '' ? '' : `,"${FIELDS_EXPIRE}":{${times}}`;
@@ -85,12 +85,33 @@ function encodeContent(content: Content): string {
   return `"${type}${isText ? '' : '64'}":${whole}${expiry}${place}`;
 }
 
+/** @returns null if `convert` does for any text */
+function encodeElements(
+  { type, elements }: Collection,
+  convert: (bytes: Uint8Array) => string | null,
+): string | null {
+  const [open, between, close] = type === 'stream' ? ['[', ',', ']'] : ['', ':', ''];
+  let shown = '';
+  for (const element of elements) {
+    let before = shown === '' ? open : `,${open}`;
+    for (const bytes of element) {
+      const text = convert(bytes);
+      if (text === null) return null;
+      shown += before + JSON.stringify(text);
+      before = between;
+    }
+    shown += close;
+  }
+  return shown;
+}
+
 function encodeField(name: string, bytes: Uint8Array): string {
   const text = bytes.length <= TEXT_BYTES_MAX ? textOf(bytes) : null;
   return text === null ? `"${name}64":"${base64(bytes)}"` : `"${name}":${JSON.stringify(text)}`;
 }
 
-const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
+const base64 = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
 
 /**
  * JavaScript sorts the names in an object that are numbers, but a hash keeps the order of its fields. So
@@ -102,13 +123,17 @@ const KEEPS_PLACE = '\ud800';
 
 function hasNumberAsField(line: unknown): boolean {
   const { hash, hash64 } = Object(line);
+  if (hash === undefined && hash64 === undefined) return false;
   for (const name in Object(hash ?? hash64)) return /^\d+$/.test(name); // numbers come first
   return false;
 }
 
 /** The names and values of an object, in the order of its line. */
 const entriesOf = (object: object): readonly (readonly [string, unknown])[] =>
-  Object.entries(object).map(([name, value]) => [name.replace(/^\ud800(?=\d+$)/, ''), value]);
+  Object.keys(object).map((name) => [
+    name.startsWith(KEEPS_PLACE) ? name.replace(/^\ud800(?=\d+$)/, '') : name,
+    (object as Record<string, unknown>)[name],
+  ]);
 
 /** Decodes a line strictly. @returns the key, or what is wrong with the line. */
 export function decodeLine(line: string): ExportedKey | string {
@@ -124,9 +149,9 @@ export function decodeLine(line: string): ExportedKey | string {
     return 'not a JSON object like {"key":…,"value":…}';
   }
   const fields = new Map<string, unknown>(entriesOf(parsed));
-  const key = takeField(fields, 'key');
+  const key = takeField(fields, 'key', 'key64');
   if (typeof key === 'string') return key;
-  const type = COLLECTIONS.find((name) => fields.has(name) || fields.has(`${name}64`));
+  const type = COLLECTIONS.find((name, at) => fields.has(name) || fields.has(COLLECTIONS_64[at]!));
   const content = type === undefined ? takeValue(fields) : takeElements(fields, type);
   if (typeof content === 'string') return content;
   const expiresAtMs = fields.get('expiresAtMs') ?? null;
@@ -164,7 +189,7 @@ export function ownerOfLine(
 }
 
 function takeValue(fields: Map<string, unknown>): Content | string {
-  const value = takeField(fields, 'value');
+  const value = takeField(fields, 'value', 'value64');
   return typeof value === 'string' ? value : { type: 'string', value };
 }
 
@@ -184,8 +209,10 @@ function takeElements(fields: Map<string, unknown>, type: CollectionType): Conte
   const elements: Uint8Array[][] = [];
   const isStream = type === 'stream';
   if (isStream && !Object.values(given).every(Array.isArray)) return `${name} must have arrays`;
-  const items = Object.values(given).map((one) => (isStream ? (one as unknown[]) : [one]));
-  for (const texts of hasPairs ? entriesOf(given) : items) {
+  const items = hasPairs
+    ? entriesOf(given)
+    : (given as unknown[]).map((one) => (isStream ? (one as unknown[]) : [one]));
+  for (const texts of items) {
     const element: Uint8Array[] = [];
     for (const text of texts) {
       if (typeof text !== 'string') return `each value in ${name} must be a string`;
@@ -225,23 +252,27 @@ const isDatabase = (value: unknown): value is number =>
 const isTime = (value: unknown): value is number =>
   Number.isSafeInteger(value) && Number(value) > 0;
 
-function takeField(fields: Map<string, unknown>, name: string): Uint8Array | string {
-  const [plain, encoded] = [fields.get(name), fields.get(`${name}64`)];
-  fields.delete(name);
-  fields.delete(`${name}64`);
+function takeField(
+  fields: Map<string, unknown>,
+  name: string,
+  name64: string,
+): Uint8Array | string {
+  const plain = fields.get(name);
+  const encoded = fields.get(name64);
+  fields.delete(plain === undefined ? name64 : name);
   if (plain !== undefined && encoded !== undefined) return `both ${name} and ${name}64 are present`;
   if (plain === undefined && encoded === undefined) return `${name} or ${name}64 is missing`;
-  return plain === undefined
-    ? decodeText(`${name}64`, encoded, true)
-    : decodeText(name, plain, false);
+  return plain === undefined ? decodeText(name64, encoded, true) : decodeText(name, plain, false);
 }
 
 /** Decodes a JSON field that holds text or base64. @returns the bytes, or what is wrong with the field */
 function decodeText(name: string, text: unknown, isBase64: boolean): Uint8Array | string {
   if (typeof text !== 'string') return `${name} must be a string`;
   if (isBase64) return decodeBase64(text) ?? `${name} is not valid base64`;
+  const ascii = shortLived(text.length);
+  if (writeIfAscii(ascii, 0, text)) return ascii;
   // A lone surrogate is rejected: it has no UTF-8 form, so another character would be stored.
-  return /\p{Surrogate}/u.test(text) ? `${name} has half of a surrogate pair` : utf8Encode(text);
+  return text.isWellFormed() ? utf8Encode(text) : `${name} has half of a surrogate pair`;
 }
 
 /** Accepts only the canonical form of RFC 4648, § 4: the text that the bytes are encoded to again. */

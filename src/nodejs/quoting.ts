@@ -1,8 +1,10 @@
-import { utf8Encode } from '../base/bytes/utf8.ts';
+import { isUtf8 } from 'node:buffer';
+import { utf8Decode, utf8Encode } from '../base/bytes/utf8.ts';
 
 // Makes untrusted text safe to print on a terminal, or to paste into a shell.
 
-const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Longer bytes are checked before they are decoded, because invalid ones take long to decode. */
+const SHORT_BYTES_MAX = 256;
 
 const ESCAPES = new Map([
   ['\\', '\\\\'],
@@ -51,11 +53,9 @@ const isInvisible = (char: string): boolean => /[\p{Cf}\p{Zl}\p{Zp}\p{Co}\p{Cn}]
 
 /** Decodes UTF-8. Null if the bytes aren't valid. */
 export function textOf(bytes: Uint8Array): string | null {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return null;
-  }
+  if (bytes.length > SHORT_BYTES_MAX) return isUtf8(bytes) ? utf8Decode(bytes) : null;
+  const text = utf8Decode(bytes);
+  return !text.includes('\ufffd') || isUtf8(bytes) ? text : null;
 }
 
 /** The text as one word for a POSIX shell, quoted only if necessary. */

@@ -3,13 +3,13 @@ import { defaultLimits } from '../../base/limits.ts';
 import { counted } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import { clusterClock, earlyExpiryWarning } from '../../interchange/import/cluster-clock.ts';
-import { ClusterTarget, hasSessions } from '../../interchange/import/cluster-target.ts';
+import { ClusterTarget, forImport, hasSessions } from '../../interchange/import/cluster-target.ts';
 import type { DatabaseChoice } from '../../interchange/import/databases.ts';
 import { DryRun } from '../../interchange/import/dry-run.ts';
 import type { Source } from '../../interchange/import/found.ts';
 import { foundInFile, SAVE, STANDARD_INPUT } from '../../interchange/import/found-in-file.ts';
 import type { ImportCounts, ImportOptions, Target } from '../../interchange/import/importer.ts';
-import { JoinedSets } from '../../interchange/import/joined-sets.ts';
+import { JoinedWrites } from '../../interchange/import/joined-writes.ts';
 import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../../interchange/import/size-limits.ts';
 import { undoesScripts } from '../../interchange/import/undoes-scripts.ts';
 import { foundOnServer } from '../../interchange/redis/found-on-server.ts';
@@ -103,8 +103,12 @@ export const command: CliCommand = {
         skips: settings.flag('skip'),
       };
       const retries = { timeoutMs: settings.duration('timeout', 1), hasSessions: withSessions };
+      const hasTransactions = limits !== null && withSessions;
       const targetOf = (database: number) =>
-        new JoinedSets(new ClusterTarget(clientOf(database), retries));
+        new JoinedWrites(
+          new ClusterTarget(forImport(clientOf(database)), retries),
+          hasTransactions,
+        );
       const counts = await importInto(targetOf, file, options, settings, io);
       const warning = counts.expired > 0 ? earlyExpiryWarning(now) : null;
       if (warning !== null) io.stderr.write(`${warning}\n`);

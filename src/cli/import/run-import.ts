@@ -1,7 +1,12 @@
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { counted } from '../../base/texts.ts';
 import { queueOfKey } from '../../client/jobs/queue-layout.ts';
-import type { Found, FoundKey, Refusal } from '../../interchange/import/found.ts';
+import {
+  type Findings,
+  type FoundKey,
+  placeOf,
+  type Refusal,
+} from '../../interchange/import/found.ts';
 import {
   type ImportCounts,
   Importer,
@@ -28,7 +33,7 @@ interface OpenDatabase {
 
 /** Imports all keys of a source, each into the target for its database. @throws CliError */
 export async function runImport(
-  found: AsyncGenerator<Found, void>,
+  found: Findings,
   targetOf: (database: number) => Target,
   options: ImportOptions,
   io: Io,
@@ -78,30 +83,46 @@ export async function runImport(
     leaveOut(place, hint === undefined ? why : `${why}; ${hint}`);
   }
 
-  async function take(chunk: FoundKey): Promise<void> {
+  /** @returns a promise if the next key has to wait */
+  function take(chunk: FoundKey): Promise<void> | null {
     const { database = 0, key, content } = chunk.key;
     // Only one database has keys in flight, so its limits apply to all, and its failure ends the import.
-    if (open(database) !== current) await current.importer.end();
-    current = open(database);
+    if (open(database) !== current) {
+      return current.importer.end().then(async () => {
+        current = open(database);
+        await take(chunk);
+      });
+    }
     const { collections, importer } = current;
-    if (collections.skips(chunk)) return;
+    if (collections.skips(chunk)) return null;
     const why = whyTooLong(chunk.key, options.limits) ?? collections.add(chunk);
-    if (why === null) return await importer.take(chunk);
+    if (why === null) return importer.take(chunk);
     const hasMore = content.type !== 'string' && content.hasMore;
-    await refuse({ place: chunk.place, why, refusedKey: key, database, hasMore });
+    return refuse({ place: placeOf(chunk), why, refusedKey: key, database, hasMore });
   }
 
   try {
-    for (let last = 'the start'; ;) {
+    let last: FoundKey | Refusal | null = null;
+    const interrupted = () =>
+      new CliError(
+        ExitCode.Other,
+        `interrupted after ${last === null ? 'the start' : placeOf(last)}`,
+      );
+    for (;;) {
       // Ctrl-C must be able to end this wait, because the next line of standard input may never come.
       const next = await interruption.before(found.next());
-      if (next === null) throw new CliError(ExitCode.Other, `interrupted after ${last}`);
+      if (next === null) throw interrupted();
       if (next.done === true) break;
-      const { value } = next;
-      if ('warning' in value) print(`${value.isNote ? 'note' : 'warning'}: ${value.warning}`);
-      else {
-        last = value.place;
-        await ('why' in value ? refuse(value) : take(value));
+      for (const value of next.value) {
+        if ('warning' in value) {
+          print(`${value.isNote ? 'note' : 'warning'}: ${value.warning}`);
+          continue;
+        }
+        last = value;
+        const taking = 'why' in value ? refuse(value) : take(value);
+        if (taking === null) continue;
+        await taking;
+        if (interruption.signal.aborted) throw interrupted();
       }
       progress.show(`${total(counts)} keys`);
     }

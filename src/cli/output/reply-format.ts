@@ -70,11 +70,12 @@ export function formatAnswer(
   value: RespValue,
   format: OutputFormat,
 ): Uint8Array {
-  const [first = '', second = ''] = request.map((word) =>
-    (typeof word === 'string' ? word : byteString(word)).toLowerCase(),
-  );
+  if (format !== 'human' || value.kind !== 'bulk') return formatReply(value, format);
+  const [first = '', second = ''] = request
+    .slice(0, 2)
+    .map((word) => (typeof word === 'string' ? word : byteString(word)).toLowerCase());
   const isPage = PAGES.has(first) || PAGES.has(`${first} ${second}`);
-  const text = isPage && format === 'human' && value.kind === 'bulk' ? textOf(value.bytes) : null;
+  const text = isPage ? textOf(value.bytes) : null;
   if (text === null) return formatReply(value, format);
   return utf8Encode(`${harmless(text.replaceAll('\r\n', '\n').trimEnd())}\n`);
 }

@@ -8,6 +8,12 @@ import { formatAnswer } from '../output/reply-format.ts';
 import { nodeLines } from './dot-commands.ts';
 import type { Session } from './session.ts';
 
+export interface Answered {
+  readonly reply: RespValue;
+  readonly printed: string | Uint8Array;
+  readonly durationMs: number;
+}
+
 /**
  * Runs a command, and formats its reply. STATUS and EXPLAIN reply with JSON, so in the format `human` they
  * look like `dkvs status` and `dkvs explain`.
@@ -18,23 +24,24 @@ export async function answerTo(
   words: readonly Uint8Array[],
   io: Io,
   signal: AbortSignal,
-): Promise<{ readonly reply: RespValue; readonly printed: string | Uint8Array }> {
+): Promise<Answered> {
   const sentMs = performance.now();
   const reply = await session.run(words, signal);
-  const clientUs = Math.round((performance.now() - sentMs) * 1000);
-  return { reply, printed: await formatted(session, words, reply, clientUs, io) };
+  const durationMs = performance.now() - sentMs;
+  const printed = formatted(session, words, reply, Math.round(durationMs * 1000), io);
+  return { reply, printed: printed instanceof Promise ? await printed : printed, durationMs };
 }
 
-async function formatted(
+function formatted(
   session: Session,
   words: readonly Uint8Array[],
   reply: RespValue,
   clientUs: number,
   io: Io,
-): Promise<string | Uint8Array> {
+): string | Uint8Array | Promise<string> {
   if (session.format === 'human' && reply.kind === 'bulk') {
     const name = byteString(words[0]!).toLowerCase();
-    if (name === 'status') return linesText(await nodeLines(session, io));
+    if (name === 'status') return nodeLines(session, io).then((lines) => linesText(lines));
     if (name === 'explain') {
       const explained = JSON.parse(utf8Decode(reply.bytes));
       return linesText(

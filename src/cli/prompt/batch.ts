@@ -1,6 +1,8 @@
-import { byteString } from '../../base/bytes/bytes.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { byteString, concatBytes } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { CliError, ExitCode, OutputLost, usageError } from '../../nodejs/exit.ts';
-import { decodeText, textLines } from '../../nodejs/settings/text-input.ts';
+import { decodeText, type TextLine, textLines } from '../../nodejs/settings/text-input.ts';
 import { quotingHint, splitInline } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { Interruption } from '../output/interruption.ts';
@@ -8,11 +10,23 @@ import type { Io } from '../output/io.ts';
 import { failureIn } from '../output/partial-reply.ts';
 import { formatFailure } from '../output/reply-format.ts';
 import { report, withoutLogins } from '../output/report-error.ts';
-import { answerTo } from './answer.ts';
+import { type Answered, answerTo } from './answer.ts';
 import { isDotCommand, isLeaving, runDotCommand } from './dot-commands.ts';
 import type { Session } from './session.ts';
 
+/*
+ * Ordinary commands go out in *waves*: the lines that have arrived are sent together (pipeline.ts), and the
+ * next wave waits until their replies are written. Every other line runs alone. The first wave has one line.
+ * Waves grow while their replies are short, so a slow reader of the output can't fill the memory.
+ */
+
+const WAVE_LINES_MAX = 512;
+const WAVE_GROWTH = 4;
+/** The next wave is sized for replies of this length together. */
+const WAVE_OUTPUT_BYTES = 512 * 1024;
+
 const NEWLINE = new Uint8Array([0x0a]);
+const CR = 0x0d;
 
 const NOT_RUN = 'No command since MULTI has run.';
 
@@ -34,101 +48,216 @@ function setsContext(line: Uint8Array): boolean {
  * @returns the exit code of the first failure. A missing key isn't a failure: its reply is an empty line.
  */
 export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
-  let code: ExitCode = ExitCode.Ok;
-  const fail = (error: CliError): ExitCode => {
-    const own = report(error, io, session.format === 'json');
-    return code === ExitCode.Ok ? own : code;
-  };
   const interruption = new Interruption(io);
+  const batch = new Batch(session, io, interruption);
   try {
-    const lines = textLines(io.input.chunks());
-    let isOutputLost = false;
-    for (;;) {
-      // Ctrl-C must be able to end these waits: the next line may never come, and the output may never be
-      // read.
-      const next = await interruption.before(lines.next());
-      if (next === null) return code === ExitCode.Ok ? ExitCode.Other : code;
-      if (next.done === true) break;
-      const { number, bytes } = next.value;
-      if (isOutputLost)
-        return fail(
-          new CliError(
-            ExitCode.Other,
-            `stopped before line ${number}, because the output is closed`,
-          ),
-        );
-      checkIsCommandLine(bytes, number);
-      const wasInTransaction = session.isInTransaction;
-      const outcome = await runLine(session, io, bytes, number, interruption.signal);
-      await interruption.before(io.stdout.flushed()).catch((error) => {
-        if (!(error instanceof OutputLost)) throw error;
-        isOutputLost = true;
-      });
-      if (outcome === 'leave') break;
-      if (outcome === ExitCode.Ok) continue;
-      if (code === ExitCode.Ok) code = outcome;
-      if (setsContext(bytes)) {
-        const message = `stopped after line ${number}, because the lines after it depend on it`;
-        return fail(new CliError(outcome, message, wasInTransaction ? NOT_RUN : ''));
-      }
-    }
-    return session.isInTransaction
-      ? fail(usageError('the input ends without EXEC', NOT_RUN))
-      : code;
+    await batch.run();
   } finally {
+    await batch.endWave();
     interruption.release();
   }
+  return batch.code;
 }
+
+/** A command that was sent. */
+interface Sent {
+  readonly number: number;
+  readonly words: readonly Uint8Array[];
+  readonly ending: Promise<Answered | { readonly thrown: unknown }>;
+}
+
+class Batch {
+  /** The exit code of the first failure. */
+  code: ExitCode = ExitCode.Ok;
+  private readonly session: Session;
+  private readonly io: Io;
+  private readonly interruption: Interruption;
+  private wave: Sent[] = [];
+  private waveLinesMax = 1;
+  /** The replies of this turn of the event loop, which are written together. */
+  private output: Uint8Array[] = [];
+  private isOutputLost = false;
+
+  constructor(session: Session, io: Io, interruption: Interruption) {
+    this.session = session;
+    this.io = io;
+    this.interruption = interruption;
+  }
+
+  async run(): Promise<void> {
+    const input = textLines(this.io.input.chunks());
+    for (;;) {
+      // Ctrl-C must be able to end this wait, because the next line may never come.
+      const next = await this.interruption.before(input.next());
+      if (next === null) return this.note(ExitCode.Other);
+      if (next.done === true) return this.end();
+      if (!(await this.runLines(next.value))) return;
+      await this.endWave();
+    }
+  }
+
+  /** @returns whether the input continues */
+  private async runLines(lines: readonly TextLine[]): Promise<boolean> {
+    const { interruption, session } = this;
+    for (const line of lines) {
+      const { bytes, number } = line;
+      const words = splitInline(bytes, shortLived(bytes.length));
+      const joinsWave = words !== null && (words.length === 0 || session.mayPipeline(words));
+      if (!joinsWave || this.wave.length >= this.waveLinesMax) await this.endWave();
+      if (interruption.signal.aborted) {
+        this.note(ExitCode.Other);
+        return false;
+      }
+      if (this.isOutputLost) {
+        const message = `stopped before line ${number}, because the output is closed`;
+        this.fail(new CliError(ExitCode.Other, message));
+        return false;
+      }
+      checkIsCommandLine(bytes, number);
+      if (!joinsWave) {
+        if (!(await this.runAlone(line, words))) return false;
+      } else if (words.length > 0) this.wave.push(this.send(number, words));
+    }
+    return true;
+  }
+
+  /** @returns whether the input continues */
+  private async runAlone(line: TextLine, words: readonly Uint8Array[] | null): Promise<boolean> {
+    if (words !== null && isLeaving(byteString(words[0]!))) {
+      this.end();
+      return false;
+    }
+    const wasInTransaction = this.session.isInTransaction;
+    const outcome = await this.outcomeOf(line, words);
+    await this.flush();
+    if (outcome === ExitCode.Ok || !setsContext(line.bytes)) return true;
+    const message = `stopped after line ${line.number}, because the lines after it depend on it`;
+    this.fail(new CliError(outcome, message, wasInTransaction ? NOT_RUN : ''));
+    return false;
+  }
+
+  private async outcomeOf(
+    { bytes, number }: TextLine,
+    words: readonly Uint8Array[] | null,
+  ): Promise<ExitCode> {
+    const { io, session } = this;
+    if (words === null) {
+      session.abortTransaction();
+      return this.refused(number, usageError('unbalanced quotes', quotingHint(bytes)));
+    }
+    if (isDotCommand(byteString(words[0]!))) {
+      const texts = words.map((word) => byteString(word));
+      return await runDotCommand(session, texts, io).then(
+        () => ExitCode.Ok,
+        (thrown) => this.fail(asCliError(thrown), number),
+      );
+    }
+    const sent = this.send(number, words);
+    return this.print(sent, await sent.ending);
+  }
+
+  private send(number: number, words: readonly Uint8Array[]): Sent {
+    const answer = answerTo(this.session, words, this.io, this.interruption.signal);
+    return { number, words, ending: answer.catch((thrown) => ({ thrown })) };
+  }
+
+  /** Prints the replies of the wave, and sizes the next one. */
+  async endWave(): Promise<void> {
+    const { wave } = this;
+    if (wave.length === 0) return;
+    this.wave = [];
+    let bytes = 1;
+    let isServed = true;
+    for (const sent of wave) {
+      const ending = await sent.ending;
+      const code = this.print(sent, ending);
+      if ('printed' in ending) bytes += ending.printed.length;
+      if (code === ExitCode.Unavailable || code === ExitCode.Unknown) isServed = false;
+    }
+    const fitting = Math.ceil((wave.length * WAVE_OUTPUT_BYTES) / bytes);
+    const grown = Math.max(this.waveLinesMax, WAVE_GROWTH * wave.length);
+    this.waveLinesMax = isServed ? Math.min(fitting, grown, WAVE_LINES_MAX) : 1;
+    await this.flush();
+  }
+
+  private print({ number, words }: Sent, ending: Awaited<Sent['ending']>): ExitCode {
+    if ('thrown' in ending) return this.refused(number, asCliError(ending.thrown));
+    const { durationMs, printed, reply } = ending;
+    // Each command prints a line, so that a program can match replies to commands.
+    this.write(printed.length === 0 ? NEWLINE : printed);
+    if (this.session.isTimed) {
+      this.writeOut();
+      this.io.stderr.write(`line ${number}: ${durationMs.toFixed(1)} ms\n`);
+    }
+    const failure = failureIn(words, reply);
+    return failure === null ? ExitCode.Ok : this.fail(failure, number);
+  }
+
+  /** Reports a command that has no reply. */
+  private refused(number: number, error: unknown): ExitCode {
+    if (error instanceof CliError)
+      this.write(formatFailure(withoutLogins(error.message), this.session.format));
+    return this.fail(error, number);
+  }
+
+  private end(): void {
+    if (this.session.isInTransaction) this.fail(usageError('the input ends without EXEC', NOT_RUN));
+  }
+
+  /** Reports an error. @returns its own exit code */
+  private fail(error: unknown, number?: number): ExitCode {
+    this.writeOut();
+    const where = number === undefined ? '' : `line ${number}`;
+    const code = report(error, this.io, this.session.format === 'json', where);
+    this.note(code);
+    return code;
+  }
+
+  private note(code: ExitCode): void {
+    if (this.code === ExitCode.Ok) this.code = code;
+  }
+
+  private write(data: string | Uint8Array): void {
+    if (this.output.length === 0) process.nextTick(() => this.writeOut());
+    this.output.push(typeof data === 'string' ? utf8Encode(data) : data);
+  }
+
+  private writeOut(): void {
+    const { output } = this;
+    if (output.length === 0) return;
+    this.output = [];
+    this.io.stdout.write(output.length === 1 ? output[0]! : concatBytes(output));
+  }
+
+  /** Waits until the output is written. Ctrl-C ends the wait, because the output may never be read. */
+  private async flush(): Promise<void> {
+    this.writeOut();
+    await this.interruption.before(this.io.stdout.flushed()).catch((error) => {
+      if (!(error instanceof OutputLost)) throw error;
+      this.isOutputLost = true;
+    });
+  }
+}
+
+const isBlank = (byte: number): boolean => byte === 0x20 || byte === 0x09;
 
 /**
  * Arguments may have any bytes, but the name of a command is text, and a line holds one command.
  * @throws CliError if the input has another encoding or other line ends, so that no line can be trusted
  */
 function checkIsCommandLine(line: Uint8Array, number: number): void {
-  const text = byteString(line).replace(/\r+$/, '');
   const place = `line ${number} of the input`;
-  decodeText(Buffer.from(/[^ \t]+/.exec(text)?.[0] ?? '', 'latin1'), place);
-  if (!text.includes('\r')) return;
+  let from = 0;
+  while (from < line.length && isBlank(line[from]!)) from++;
+  let to = from;
+  let isAscii = true;
+  for (; to < line.length && !isBlank(line[to]!); to++)
+    isAscii &&= line[to]! > 0 && line[to]! < 0x80;
+  if (!isAscii) decodeText(line.subarray(from, to), place);
+  if (!line.includes(CR)) return;
+  const text = byteString(line).replace(/\r+$/, '');
   const outsideQuotes = text.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\'|[^'])*'/gs, '');
   if (outsideQuotes.includes('\r')) {
     throw usageError(`${place} has a carriage return outside quotes`, 'end lines with LF or CR LF');
-  }
-}
-
-async function runLine(
-  session: Session,
-  io: Io,
-  line: Uint8Array,
-  number: number,
-  signal: AbortSignal,
-): Promise<ExitCode | 'leave'> {
-  const failed = (error: unknown) => report(error, io, session.format === 'json', `line ${number}`);
-  const words = splitInline(line);
-  if (words?.length === 0) return ExitCode.Ok;
-  const first = words === null ? '' : byteString(words[0]!);
-  if (isLeaving(first)) return 'leave';
-  try {
-    if (words === null) throw usageError('unbalanced quotes', quotingHint(line));
-    if (isDotCommand(first)) {
-      const texts = words.map((word) => byteString(word));
-      await runDotCommand(session, texts, io);
-      return ExitCode.Ok;
-    }
-    const startedMs = performance.now();
-    const { printed, reply } = await answerTo(session, words, io, signal);
-    // Each command prints a line, so that a program can match replies to commands.
-    io.stdout.write(printed.length === 0 ? NEWLINE : printed);
-    if (session.isTimed) {
-      io.stderr.write(`line ${number}: ${(performance.now() - startedMs).toFixed(1)} ms\n`);
-    }
-    const failure = failureIn(words, reply);
-    return failure === null ? ExitCode.Ok : failed(failure);
-  } catch (thrown) {
-    const error = asCliError(thrown);
-    if (error instanceof CliError && !isDotCommand(first)) {
-      if (words === null) session.abortTransaction();
-      io.stdout.write(formatFailure(withoutLogins(error.message), session.format));
-    }
-    return failed(error);
   }
 }

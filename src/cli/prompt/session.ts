@@ -4,6 +4,8 @@ import type { Argument, Client, CommandOptions } from '../../client/client.ts';
 import { type ClusterTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
+import { BlockingRequest } from '../../client/requests/blocking.ts';
+import { kindOf } from '../../client/requests/known-commands.ts';
 import { flushAfterRefusedSelect } from '../../kv/commands/errors.ts';
 import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
 import { isUnknownCommand, notAnInteger } from '../../protocol/errors.ts';
@@ -17,6 +19,7 @@ import { asCliError } from '../output/client-errors.ts';
 import type { OutputFormat } from '../output/reply-format.ts';
 import { SubscriberCounts } from '../subscriber-counts.ts';
 import { commandNames } from './completion.ts';
+import { Pipeline } from './pipeline.ts';
 import { TypedTransaction } from './typed-transaction.ts';
 
 /** The state of a prompt: the connection to a cluster, and the format of replies. */
@@ -30,6 +33,7 @@ export class Session {
   reads: ReadLevel | undefined;
   private transaction = new TypedTransaction();
   private subscribers: SubscriberCounts;
+  private pipeline: Pipeline;
   isTimed = false;
   /** The last SELECT was refused, so FLUSHDB would empty a database that the user didn't mean. */
   private isSelectRefused = false;
@@ -48,6 +52,7 @@ export class Session {
     this.security = security;
     this.client = this.connected(nodes, security, database);
     this.subscribers = new SubscriberCounts(this.client, timeoutMs);
+    this.pipeline = new Pipeline(this.client, timeoutMs);
   }
 
   /** Whether commands are being queued for EXEC. */
@@ -83,6 +88,25 @@ export class Session {
   }
 
   /**
+   * Whether a command may run before the earlier ones have ended, and the next one before it has. That
+   * needs a session, without which a lost connection would leave all their outcomes unknown.
+   */
+  mayPipeline(words: readonly Uint8Array[]): boolean {
+    if (this.isTimed || this.reads === 'stale' || !this.client.hasSession) return false;
+    const name = utf8Decode(words[0]!).toLowerCase();
+    // No line may follow a MULTI that fails.
+    if (name === 'multi') return words.length === 1 && !this.isInTransaction;
+    return name === 'exec' || this.isOrdinary(name, words);
+  }
+
+  /** Whether a command only reads or writes keys, and doesn't wait. @param name in lower case */
+  private isOrdinary(name: string, words: readonly Argument[]): boolean {
+    const kind = kindOf(name);
+    if ((kind !== 'read' && kind !== 'write') || name.endsWith('publish')) return false;
+    return BlockingRequest.of(name, words, this.client.transport.clock) === null;
+  }
+
+  /**
    * Runs one command.
    * @throws CliError that says whether the command may have been applied.
    */
@@ -91,22 +115,25 @@ export class Session {
     const request: readonly Argument[] = [name, ...words.slice(1)];
     try {
       const options = signal === undefined ? {} : { signal };
-      if (name.toLowerCase() === 'select') this.isSelectRefused = true; // until `select` knows better
+      const lower = name.toLowerCase();
+      if (lower === 'select') this.isSelectRefused = true; // until `select` knows better
       if (this.isSelectRefused && mayFlush(words.map((word) => byteString(word))))
         this.transaction.refuse(flushAfterRefusedSelect.text);
-      const answer = await this.transaction.take(this.client, request, options);
-      if (answer !== null) return answer;
-      const isLogin = name.toLowerCase() === 'auth' && [2, 3].includes(request.length);
+      const answer = this.transaction.take(this.pipeline, request, options);
+      if (answer !== null) return await answer;
+      if (this.isOrdinary(lower, request))
+        return await this.pipeline.command(request, { ...options, reads: this.reads });
+      const isLogin = lower === 'auth' && [2, 3].includes(request.length);
       if (isLogin) return await this.logIn(request, options);
-      if (name.toLowerCase() === 'select' && words.length === 2)
+      if (lower === 'select' && words.length === 2)
         return await this.select(utf8Decode(words[1]!), options);
-      if (name.toLowerCase() === 'reads' && words.length === 2) return this.setReads(words[1]!);
+      if (lower === 'reads' && words.length === 2) return this.setReads(words[1]!);
       const isForLeader = isAboutPrograms(request) && this.nodes.length > 1;
       const leader = isForLeader ? await findLeader(this.client, this.nodes, this.timeoutMs) : null;
       if (leader !== null) return await this.client.commandTo(leader, request, options);
       const send = () => this.client.command(request, { ...options, reads: this.reads });
       const reply = await this.subscribers.answer(request, send);
-      return name.toLowerCase() === 'reads' && words.length === 1 ? this.withLevel(reply) : reply;
+      return lower === 'reads' && words.length === 1 ? this.withLevel(reply) : reply;
     } catch (error) {
       if (signal?.aborted && error === signal.reason) {
         throw new CliError(ExitCode.Unavailable, 'interrupted; nothing was applied');
@@ -189,6 +216,7 @@ export class Session {
     this.client.close();
     this.client = client;
     this.subscribers = new SubscriberCounts(client, this.timeoutMs);
+    this.pipeline = new Pipeline(client, this.timeoutMs);
   }
 
   close(): void {

@@ -1,13 +1,25 @@
 import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Argument, Client, CommandOptions } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
-import type { Guard } from '../../client/requests/transaction.ts';
+import { type Guard, repliesOf, transactionRequest } from '../../client/requests/transaction.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { transactionAborted } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 
+type Sender = Pick<Client, 'command'>;
+
 const OK: RespValue = { kind: 'simple', text: 'OK' };
 const QUEUED: RespValue = { kind: 'simple', text: 'QUEUED' };
+
+/** The commands that matter outside a transaction, too. */
+const STARTERS: ReadonlySet<string> = new Set([
+  'multi',
+  'discard',
+  'exec',
+  'watch',
+  'unwatch',
+  'select',
+]);
 
 /**
  * A transaction that is typed line by line. The client library shares its connections, so the commands
@@ -26,16 +38,17 @@ export class TypedTransaction {
   }
 
   /**
-   * Handles a command that belongs to a transaction.
+   * Handles a command that belongs to a transaction. Only WATCH changes the state after this call.
    * @returns the reply; null if the command has nothing to do with a transaction
    * @throws as `Client.command` does
    */
-  async take(
-    client: Client,
+  take(
+    client: Sender,
     request: readonly Argument[],
     options: CommandOptions,
-  ): Promise<RespValue | null> {
+  ): Promise<RespValue> | RespValue | null {
     const name = String(request[0]).toLowerCase();
+    if (this.queue === null && !STARTERS.has(name)) return null;
     const spec = resolveCommand(
       request.map((arg) => (typeof arg === 'string' ? utf8Encode(arg) : arg)),
     );
@@ -56,8 +69,7 @@ export class TypedTransaction {
         return this.exec(client, options);
       case 'watch':
         if (this.queue !== null) this.refuse('ERR WATCH inside MULTI is not allowed');
-        await this.watch(client, request.slice(1), options);
-        return OK;
+        return this.watch(client, request.slice(1), options).then(() => OK);
       case 'unwatch':
         if (this.queue === null) this.end();
         return OK;
@@ -74,7 +86,7 @@ export class TypedTransaction {
     }
   }
 
-  private async watch(client: Client, keys: readonly Argument[], options: CommandOptions) {
+  private async watch(client: Sender, keys: readonly Argument[], options: CommandOptions) {
     const couldWatch = !this.hasLostWatch;
     this.hasLostWatch = true; // until it has succeeded
     const reply = await client.command(['KEYREV', ...keys], options);
@@ -86,14 +98,14 @@ export class TypedTransaction {
     this.hasLostWatch = !couldWatch;
   }
 
-  private async exec(client: Client, options: CommandOptions): Promise<RespValue> {
+  private async exec(client: Sender, options: CommandOptions): Promise<RespValue> {
     const { queue, guards } = this;
     const isAborted = this.isAborted || this.hasLostWatch;
     if (queue === null) throw new ReplyError('ERR EXEC without MULTI');
     this.end();
     if (isAborted) throw new ReplyError(transactionAborted.text);
     if (queue.length + guards.length === 0) return { kind: 'array', items: [] };
-    const items = await client.transaction(queue, { ...options, guards });
+    const items = repliesOf(await client.command(transactionRequest(queue, guards), options));
     return items === null ? { kind: 'null' } : { kind: 'array', items };
   }
 

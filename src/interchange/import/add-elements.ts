@@ -201,12 +201,46 @@ export function addCommand(
   const args: Argument[] = ['EVAL', script, '1', key, ...prologueArguments(type, options)];
   args.push(COMMANDS[type][0], isFirst ? '1' : '0', String(expiries.length));
   for (const { field, expiresAtMs } of expiries) args.push(String(expiresAtMs), field);
+  return withElements(args, type, elements);
+}
+
+function withElements(
+  args: Argument[],
+  type: Collection['type'],
+  elements: Collection['elements'],
+): Argument[] {
   for (const element of elements) {
     if (type === 'stream') args.push(String(element.length));
     // An export has the member before its score, but ZADD takes the score first.
-    for (const text of type === 'zset' ? element.toReversed() : element) args.push(text);
+    if (type === 'zset') args.push(element[1]!, element[0]!);
+    else for (const text of element) args.push(text);
   }
   return args;
+}
+
+/**
+ * The effect of `addCommand` without a script, which takes a fraction of its time, but checks nothing.
+ * @returns undefined for a stream, and for fields that expire
+ */
+export function plainCommands(
+  key: Uint8Array,
+  { type, elements, expiries }: Collection,
+  isFirst: boolean,
+  expiresAtMs: number | null,
+): readonly (readonly Argument[])[] | undefined {
+  if (type === 'stream' || expiries.length > 0) return undefined;
+  const commands = [withElements([COMMANDS[type][0], key], type, elements)];
+  if (isFirst) commands.unshift(['DEL', key]);
+  if (expiresAtMs !== null) commands.push(['PEXPIREAT', key, String(expiresAtMs)]);
+  return commands;
+}
+
+/** Whether a hash, set or sorted set names an element twice, as only a corrupt source does. */
+export function hasRepeats({ type, elements }: Collection): boolean {
+  if (type === 'list' || type === 'stream') return false;
+  const names = new Set<string>();
+  for (const element of elements) names.add(byteString(element[0]!));
+  return names.size < elements.length;
 }
 
 export const finishCommand = (

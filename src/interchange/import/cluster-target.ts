@@ -14,6 +14,13 @@ export function hasSessions(client: Client): Promise<boolean> {
   );
 }
 
+/** The importer orders the commands on a key itself, and never changes their bytes. */
+export const forImport = (client: Client): Pick<Client, 'command' | 'transport'> => ({
+  transport: client.transport,
+  command: async (args, options) =>
+    (await client.ask(args, { ...options, ownsBytes: true, orderedAs: null })).take().value,
+});
+
 export interface TargetOptions {
   readonly timeoutMs: number;
   readonly hasSessions: boolean;

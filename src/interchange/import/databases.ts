@@ -1,5 +1,5 @@
 import { DATABASES } from '../../base/limits.ts';
-import type { Found, Refusal, Warning } from './found.ts';
+import type { Findings, Found, Refusal, Warning } from './found.ts';
 
 /** Which databases of a source an import takes, and where it puts them. */
 export interface DatabaseChoice {
@@ -45,48 +45,43 @@ export function otherDatabase(
 }
 
 /** Takes the chosen databases of a file, and reports the others. */
-export async function* chosenOf(
-  all: AsyncGenerator<Found, void>,
-  choice: DatabaseChoice,
-): AsyncGenerator<Found, void> {
+export async function* chosenOf(all: Findings, choice: DatabaseChoice): Findings {
   const { from, into } = choice;
   const seen = new Set<number>();
   let taken = from;
-  for await (const found of all) {
+  const chosen = (found: Found): Found | null => {
     const database = databaseIn(found);
-    if (database === undefined) {
-      yield found;
-      continue;
-    }
+    if (database === undefined) return found;
+    const isNew = !seen.has(database);
+    seen.add(database);
     if (into !== null) taken ??= database;
     if (database === (taken ?? database) && hasPlace(database, choice))
-      yield inDatabase(found, into ?? database);
-    else if (!seen.has(database)) yield otherDatabase(database, taken, from !== null);
-    seen.add(database);
-  }
-  if (from !== null && !seen.has(from)) yield { warning: `database ${from} has no keys` };
+      return inDatabase(found, into ?? database);
+    return isNew ? otherDatabase(database, taken, from !== null) : null;
+  };
+  for await (const batch of all) yield batch.map(chosen).filter((found) => found !== null);
+  if (from !== null && !seen.has(from)) yield [{ warning: `database ${from} has no keys` }];
 }
 
 /** The keys of an export go back into their databases, unless the user names a source and a target.
  *  The target alone moves no key, because it may come from a URL or a variable. */
-export async function* chosenOfExport(
-  all: AsyncGenerator<Found, void>,
-  { from, into }: DatabaseChoice,
-): AsyncGenerator<Found, void> {
+export async function* chosenOfExport(all: Findings, { from, into }: DatabaseChoice): Findings {
   if (from !== null) return yield* chosenOf(all, { from, into });
   if (into === null) return yield* all;
   const others = new Set<number>();
   let hasOwn = false;
-  for await (const found of all) {
+  const isTaken = (found: Found): boolean => {
     const database = databaseIn(found);
     hasOwn ||= database === into;
-    if (database === undefined || database === into) yield found;
-    else others.add(database);
-  }
+    if (database === undefined || database === into) return true;
+    others.add(database);
+    return false;
+  };
+  for await (const batch of all) yield batch.filter(isTaken);
   for (const database of others) {
     const place = `database ${database}`;
     const why = `this import takes only database ${into}; --db ${database} would put these keys there`;
-    yield hasOwn ? { warning: `${place}: ${why}` } : { place, why, refusedKey: null };
+    yield [hasOwn ? { warning: `${place}: ${why}` } : { place, why, refusedKey: null }];
   }
 }
 

@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes/bytes.ts';
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { decompressed, peek } from '../../nodejs/files/compressed-input.ts';
 import { shellWord } from '../../nodejs/quoting.ts';
-import { decodeText, textLines } from '../../nodejs/settings/text-input.ts';
+import { decodeText, type TextLine, textLines } from '../../nodejs/settings/text-input.ts';
 import { ImportError } from '../error.ts';
 import { beginsExport, endsExport, isEmptyExport } from '../export-marks.ts';
 import {
@@ -16,7 +16,7 @@ import { foundInRdb, isRdbFile, MAGIC_BYTES } from '../redis/rdb-file.ts';
 import type { WallClock } from './cluster-clock.ts';
 import { chosenOf, chosenOfExport, type DatabaseChoice } from './databases.ts';
 import { whyWrongUnit } from './expiry-unit.ts';
-import type { Found, Refusal } from './found.ts';
+import { batchOf, type Findings, type Found, type Refusal } from './found.ts';
 import type { SizeLimits } from './size-limits.ts';
 
 /** The name that messages use for the input `-`. */
@@ -47,7 +47,7 @@ export async function* foundInFile(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
   rules: FileRules,
-): AsyncGenerator<Found, void> {
+): Findings {
   const { choice, limits } = rules;
   const first = await peek(decompressed(chunks, name), Math.max(MAGIC_BYTES, BACKUP_START.length));
   if (isRdbFile(first.start)) return yield* chosenOf(foundInRdb(first.all, name, limits), choice);
@@ -63,42 +63,47 @@ async function* foundInLines(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
   { isPartial, now }: FileRules,
-): AsyncGenerator<Found, void> {
-  let content: 'nothing' | 'other lines' | 'export' = 'nothing';
+): Findings {
+  let content = 'nothing' as 'nothing' | 'other lines' | 'export';
   /** How many exports have begun and not ended. Files may have been concatenated, or sorted. */
   let unended = 0;
-  for await (const { number, bytes, hasEnd } of textLines(chunks, LINE_BYTES_MAX)) {
-    if (!hasEnd && unended > 0 && !endsExport(byteString(bytes.subarray(-8)))) break;
+  const foundIn = ({ number, bytes, hasEnd }: TextLine): Found | null => {
+    if (!hasEnd && unended > 0 && !endsExport(byteString(bytes.subarray(-8)))) return null;
     if (!hasEnd && number === 1 && !isPartial && isCutFirstLine(bytes)) {
       unended++;
-      break;
+      return null;
     }
     const place = `line ${number}`;
     // A crash can leave a block of zeros in a file, which --skip can leave out.
-    if (content === 'export' && bytes.includes(0)) {
-      yield { place, why: 'it has NUL bytes', refusedKey: null, isUnreadable: true };
-      continue;
-    }
+    if (content === 'export' && Buffer.prototype.includes.call(bytes, 0))
+      return { place, why: 'it has NUL bytes', refusedKey: null, isUnreadable: true };
     const text = decodeText(
       bytes,
       `${place} of ${name}`,
       content === 'export' ? BINARY_DATA : FORMATS,
     );
     if (isEmptyExport(text)) content = 'export';
-    if (text.trim() === '') continue;
+    if (text.trim() === '') return null;
     if (beginsExport(text) && !isPartial) unended++;
     if (endsExport(text)) unended--;
     const decoded = decodeLine(text);
     const key = typeof decoded === 'string' ? decoded : (whyWrongUnit(decoded, now) ?? decoded);
     if (typeof key !== 'string') {
       content = 'export';
-      yield { place, key: withoutDuplicates(key), bytes: text.length };
-      continue;
+      return { place, key: withoutDuplicates(key), bytes: text.length };
     }
     const refusal = refusalOfLine(place, key, text);
     // An invalid line before any key suggests a different format, for which --skip is no remedy.
     if (content !== 'export') content = refusal.isUnreadable ? 'other lines' : 'export';
-    yield content === 'export' ? refusal : { ...refusal, hint: FORMATS };
+    return content === 'export' ? refusal : { ...refusal, hint: FORMATS };
+  };
+  for await (const lines of textLines(chunks, LINE_BYTES_MAX)) {
+    yield* batchOf<Found>((batch) => {
+      for (const line of lines) {
+        const found = foundIn(line);
+        if (found !== null) batch.push(found);
+      }
+    });
   }
   if (unended > 0) throw new ImportError(`${name} is an export that was cut off`, EXPORT_AGAIN);
   if (content === 'nothing' && !isPartial) throw new ImportError(`${name} is empty`, WHY_EMPTY);

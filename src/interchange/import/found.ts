@@ -4,17 +4,20 @@ import type { ExportedKey } from '../json-lines.ts';
 /** What an import finds in its source, in order. */
 export type Found = FoundKey | Refusal | Warning;
 
+/** All that a source has, in batches, because waiting for each key would take longer than reading it. */
+export type Findings = AsyncGenerator<readonly Found[], void>;
+
 /** The source that an import reads keys from. */
 export interface Source {
-  readonly found: AsyncGenerator<Found, void>;
+  readonly found: Findings;
   readonly close: () => void;
 }
 
 /** A key, or some elements of a large collection. */
 export interface FoundKey {
   readonly key: ExportedKey;
-  /** The position in the source, for errors: `line 3`, `key "user:7"`. */
-  readonly place: string;
+  /** The position in the source, for errors: such as `line 3`; null if errors name the key instead. */
+  readonly place: string | null;
   /** The approximate size of the key and its value. */
   readonly bytes: number;
 }
@@ -43,5 +46,18 @@ export interface Warning {
 }
 
 const NAME_CHARS_MAX = 100;
+
+export const placeOf = (found: FoundKey | Refusal): string =>
+  'why' in found ? found.place : (found.place ?? placeOfKey(found.key.key));
+
+/** Collects a batch. If that fails, what was collected still comes before the error. */
+export function* batchOf<T>(collect: (batch: T[]) => void): Generator<readonly T[], void> {
+  const batch: T[] = [];
+  try {
+    collect(batch);
+  } finally {
+    if (batch.length > 0) yield batch;
+  }
+}
 
 export const placeOfKey = (key: Uint8Array): string => `key ${quoteStart(key, NAME_CHARS_MAX)}`;

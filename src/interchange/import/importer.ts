@@ -8,15 +8,17 @@ import {
   addCommand,
   EMPTY,
   finishCommand,
+  hasRepeats,
   type Length,
   lengthAfter,
   partsOf,
+  plainCommands,
   unfinishedKey,
   WRONG_LENGTH,
 } from './add-elements.ts';
 import type { WallClock } from './cluster-clock.ts';
 import { hasContent } from './compare.ts';
-import type { FoundKey } from './found.ts';
+import { type FoundKey, placeOf } from './found.ts';
 import { ADDED_BEFORE, largeEntryIn } from './large-entries.ts';
 import type { SizeLimits } from './size-limits.ts';
 
@@ -28,14 +30,17 @@ const PLACE_IN_SCRIPT = / script: [0-9a-f]{40}, on .*$/;
 /** Matches the error of Redis and Valkey for a command in a script that they don't have. */
 const UNKNOWN_IN_SCRIPT = /Unknown (\w+ )?command called from/;
 
+export type Command = readonly Argument[];
+
 /** Runs the commands of an import: `ClusterTarget` or `DryRun`. */
 export interface Target {
   /**
    * Runs one command.
    * @param onRepeat called if it may run more than once, which only happens on a server without sessions
+   * @param plain for a script, commands that may run in its place, if they run once and all or none
    * @throws the errors of the client library
    */
-  command(args: readonly Argument[], onRepeat?: () => void): Promise<RespValue>;
+  command(args: Command, onRepeat?: () => void, plain?: readonly Command[]): Promise<RespValue>;
   /** Called when the import is done with a key. */
   completed?(key: Uint8Array): void;
 }
@@ -125,35 +130,49 @@ export class Importer {
   }
 
   /**
-   * Imports the next key, and waits while too much is in flight.
+   * Imports the next key.
+   * @returns a promise if too much is in flight, which the caller must await
    * @throws KeyNotStored for this key or an earlier one; the caller should then call `abandon`.
    */
-  async take(found: FoundKey): Promise<void> {
+  take(found: FoundKey): Promise<void> | null {
     const name = byteString(found.key.key);
     const { bytes } = found;
-    const isFull = () =>
-      this.inFlight.size >= WINDOW_LINES ||
-      (this.inFlightBytes > 0 && this.inFlightBytes + bytes > WINDOW_BYTES);
-    while (this.failure === null && (isFull() || this.inFlight.has(name))) {
+    if (this.failure !== null) throw this.failure;
+    if (this.mustWait(name, bytes)) return this.takeLater(found, name);
+    this.inFlightBytes += bytes;
+    this.inFlight.set(name, this.run(found, name));
+    return null;
+  }
+
+  private mustWait(name: string, bytes: number): boolean {
+    const { inFlight, inFlightBytes } = this;
+    const isFull = inFlightBytes > 0 && inFlightBytes + bytes > WINDOW_BYTES;
+    return isFull || inFlight.size >= WINDOW_LINES || inFlight.has(name);
+  }
+
+  private async takeLater(found: FoundKey, name: string): Promise<void> {
+    while (this.failure === null && this.mustWait(name, found.bytes)) {
       await new Promise<void>((resolve) => {
         this.wake = resolve;
       });
     }
-    if (this.failure !== null) throw this.failure;
-    this.inFlightBytes += bytes;
-    const storing = this.store(found, name)
-      .catch((error) => this.failed(found, name, error))
-      .finally(() => {
-        const { content, key } = found.key;
-        if (content.type === 'string' || !content.hasMore) {
-          if (this.open.get(name)?.state !== 'growing') this.open.delete(name);
-          this.target.completed?.(key);
-        }
-        this.inFlight.delete(name);
-        this.inFlightBytes -= bytes;
-        this.wake();
-      });
-    this.inFlight.set(name, storing);
+    await this.take(found);
+  }
+
+  private async run(found: FoundKey, name: string): Promise<void> {
+    try {
+      await this.store(found, name);
+    } catch (error) {
+      await this.failed(found, name, error);
+    }
+    const { content, key } = found.key;
+    if (content.type === 'string' || !content.hasMore) {
+      if (this.open.get(name)?.state !== 'growing') this.open.delete(name);
+      this.target.completed?.(key);
+    }
+    this.inFlight.delete(name);
+    this.inFlightBytes -= found.bytes;
+    this.wake();
   }
 
   /** Waits until everything is stored. @throws KeyNotStored */
@@ -184,10 +203,11 @@ export class Importer {
     open.state = 'ignored';
   }
 
-  private async failed({ key, place }: FoundKey, name: string, error: unknown): Promise<void> {
+  private async failed(found: FoundKey, name: string, error: unknown): Promise<void> {
+    const place = placeOf(found);
     if (error instanceof ReplyError) {
       const [wrongLength] = WRONG_LENGTH.exec(error.message) ?? [];
-      const why = whyRefused(key, error);
+      const why = whyRefused(found.key, error);
       if (wrongLength === undefined && this.options.skips && isAboutValue(error)) {
         this.reports.leaveOut(place, why);
         return await this.discard(this.open.get(name));
@@ -221,7 +241,10 @@ export class Importer {
     const isOneCommand = parts.length === 1 && largeEntryIn(content) === null;
     if (undoesScripts && open === undefined && !content.hasMore && isOneCommand) {
       const options = { keepsExisting, expiresAtMs, length: lengthAfter(EMPTY, content) };
-      const outcome = await this.add(addCommand(key, content, true, options));
+      // Only the script can keep an existing key, or notice a wrong length in time.
+      const isPlain = !keepsExisting && !hasRepeats(content);
+      const plain = isPlain ? plainCommands(key, content, true, expiresAtMs) : undefined;
+      const outcome = await this.add(addCommand(key, content, true, options), plain);
       if (this.count(outcome) === 'kept') await this.compare(line, EMPTY);
       return;
     }
@@ -269,12 +292,16 @@ export class Importer {
     open.length = lengthAfter(open.length, part);
     const options = { keepsExisting: false, expiresAtMs: null, length: open.length };
     const entry = largeEntryIn(part);
-    if (entry === null) await this.add(addCommand(open.unfinished, part, isFirst, options));
-    else await this.write(['XADD', open.unfinished, ...entry], ADDED_BEFORE);
+    if (entry !== null) await this.write(['XADD', open.unfinished, ...entry], ADDED_BEFORE);
+    else {
+      // The plain commands don't check the length, but `finish` does.
+      const plain = plainCommands(open.unfinished, part, isFirst, null);
+      await this.add(addCommand(open.unfinished, part, isFirst, options), plain);
+    }
   }
 
-  private async add(command: readonly Argument[]): Promise<Outcome> {
-    const outcome = await this.write(command);
+  private async add(command: Command, plain: readonly Command[] | undefined): Promise<Outcome> {
+    const outcome = await this.write(command, undefined, plain);
     this.forgottenPending += integerIn(outcome.reply) ?? 0;
     return outcome;
   }
@@ -307,12 +334,17 @@ export class Importer {
   }
 
   /** @param doneBefore matches the error that a second run of the command gets */
-  private async write(args: readonly Argument[], doneBefore?: RegExp): Promise<Outcome> {
+  private async write(
+    args: Command,
+    doneBefore?: RegExp,
+    plain?: readonly Command[],
+  ): Promise<Outcome> {
     let isRepeated = false;
     try {
-      const reply = await this.target.command(args, () => {
+      const onRepeat = () => {
         isRepeated = true;
-      });
+      };
+      const reply = await this.target.command(args, onRepeat, plain);
       return { reply, isRepeated };
     } catch (error) {
       if (isRepeated && error instanceof ReplyError && doneBefore?.test(error.message))

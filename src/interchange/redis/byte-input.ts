@@ -1,4 +1,5 @@
 import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { batchOf } from '../import/found.ts';
 import { Crc64 } from './crc64.ts';
 
 /*
@@ -47,6 +48,15 @@ export class ByteInput {
     return this.crc.bytes;
   }
 
+  /** Reads a length of one byte and that many bytes, if all have arrived and it isn't above `bytesMax`; otherwise nothing. */
+  shortText(bytesMax: number): Uint8Array | null {
+    const length = this.chunk[this.at];
+    if (length === undefined || length > bytesMax || this.at + length >= this.chunk.length)
+      return null;
+    this.at++;
+    return this.pass(length);
+  }
+
   *isAtEnd(): Reading<boolean> {
     while (this.at === this.chunk.length && !this.hasEnded) yield MORE;
     return this.at === this.chunk.length;
@@ -74,15 +84,21 @@ export class ByteInput {
       while (this.at === this.chunk.length) yield this.more();
   }
 
-  /** Runs a decoder, feeds it chunks whenever it needs more bytes, and yields what it decodes. */
+  /** Runs a decoder, feeds it chunks whenever it needs more bytes, and yields what it has decoded
+   *  from each. */
   async *each<T>(
     items: ReadingEach<T>,
     chunks: AsyncIterable<Uint8Array>,
-  ): AsyncGenerator<T, void> {
+  ): AsyncGenerator<readonly T[], void> {
     const iterator = chunks[Symbol.asyncIterator]();
-    for (const item of items) {
-      if (item !== MORE) yield item as T;
-      else this.add(await iterator.next());
+    for (let isDone = false; ; this.add(await iterator.next())) {
+      yield* batchOf<T>((batch) => {
+        let next = items.next();
+        for (; next.done !== true && next.value !== MORE; next = items.next())
+          batch.push(next.value);
+        isDone = next.done === true;
+      });
+      if (isDone) return;
     }
   }
 

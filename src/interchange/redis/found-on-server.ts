@@ -5,7 +5,7 @@ import { tlsDetail, tlsErrorCodeOf } from '../../nodejs/tls/error-code.ts';
 import { ImportError } from '../error.ts';
 import type { WallClock } from '../import/cluster-clock.ts';
 import { type DatabaseChoice, inDatabase } from '../import/databases.ts';
-import type { Found, Source } from '../import/found.ts';
+import type { Findings, Found, Source } from '../import/found.ts';
 import type { SizeLimits } from '../import/size-limits.ts';
 import { MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { accepted, Conversation } from './conversation.ts';
@@ -48,7 +48,7 @@ export function foundOnServer(
     if (cluster !== null) yield* checkSlots(talk, cluster.slots);
   }
 
-  async function* readOne(one: ServerAddress): AsyncGenerator<Found, void> {
+  async function* readOne(one: ServerAddress): Findings {
     const connected = connectTo(one);
     socket = connected;
     const talk = new Conversation((bytes) => connected.write(bytes));
@@ -61,7 +61,7 @@ export function foundOnServer(
     }
   }
 
-  async function* readAll(): AsyncGenerator<Found, void> {
+  async function* readAll(): Findings {
     yield* readOne(address);
     for (const { host, port } of first?.cluster?.otherMasters ?? [])
       yield* readOne({ ...address, host: host || address.host, port });
@@ -70,16 +70,16 @@ export function foundOnServer(
 }
 
 /** All masters of a cluster have the same functions and warnings. Each is reported once. */
-async function* withoutRepeats(all: AsyncGenerator<Found, void>): AsyncGenerator<Found, void> {
+async function* withoutRepeats(all: Findings): Findings {
   const said = new Set<string>();
-  for await (const found of all) {
-    if ('warning' in found || ('why' in found && found.refusedKey === null)) {
-      const text = 'warning' in found ? found.warning : found.place;
-      if (said.has(text)) continue;
-      said.add(text);
-    }
-    yield found;
-  }
+  const isNew = (found: Found): boolean => {
+    if ('key' in found || ('why' in found && found.refusedKey !== null)) return true;
+    const text = 'warning' in found ? found.warning : found.place;
+    if (said.has(text)) return false;
+    said.add(text);
+    return true;
+  };
+  for await (const batch of all) yield batch.filter(isNew);
 }
 
 function connectTo({ host, port, tls }: ServerAddress): Socket {

@@ -18,10 +18,10 @@ export function* foundValue(
   reader: RdbReader,
   code: number,
   isValkey: boolean,
-  { key, ...owner }: ValueOwner,
+  owner: ValueOwner,
   limits: SizeLimits,
 ): ReadingEach<Found> {
-  const place = placeOfKey(key);
+  const { key } = owner;
   // Expiry times are capped at the latest one that DKVS can store, which is in the year 287,396.
   const expiresAtMs = owner.expiresAtMs && Math.min(owner.expiresAtMs, Number.MAX_SAFE_INTEGER);
   let isRefused = false;
@@ -31,11 +31,19 @@ export function* foundValue(
     if (content === MORE || isRefused) continue;
     isRefused = content.type === 'unsupported' || reader.tooLongBytes > 0;
     if (content.type === 'unsupported') {
-      yield { place, why: `${content.what} can't be imported`, refusedKey: key };
+      yield { place: placeOfKey(key), why: `${content.what} can't be imported`, refusedKey: key };
     } else if (isRefused) {
-      yield { place, why: longValue(reader.tooLongBytes, limits), refusedKey: key };
+      yield {
+        place: placeOfKey(key),
+        why: longValue(reader.tooLongBytes, limits),
+        refusedKey: key,
+      };
     } else {
-      yield { place, bytes: key.length + bytesIn(content), key: { key, content, expiresAtMs } };
+      yield {
+        place: null,
+        bytes: key.length + bytesIn(content),
+        key: { key, content, expiresAtMs },
+      };
     }
   }
 }

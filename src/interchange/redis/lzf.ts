@@ -1,3 +1,4 @@
+import { copyBytes } from '../../base/bytes/bytes.ts';
 import { MalformedInput } from './byte-input.ts';
 
 /** A control byte of LZF below this value starts up to 32 literal bytes. Any other starts a copy of
@@ -21,8 +22,7 @@ export function decompressLzf(bytes: Uint8Array, length: number): Uint8Array {
     if (control < LITERAL_BELOW) {
       const end = from + control + 1;
       if (end > bytes.length || to + control + 1 > length) throw malformed();
-      output.set(bytes.subarray(from, end), to);
-      to += control + 1;
+      to = copyBytes(bytes, from, end, output, to);
       from = end;
       continue;
     }

@@ -2,7 +2,13 @@ import { byteString, readU32 } from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import { ImportError } from '../error.ts';
 import { inDatabase } from '../import/databases.ts';
-import { type Found, placeOfKey, type Refusal, type Warning } from '../import/found.ts';
+import {
+  type Findings,
+  type Found,
+  placeOfKey,
+  type Refusal,
+  type Warning,
+} from '../import/found.ts';
 import { longKey, type SizeLimits } from '../import/size-limits.ts';
 import { ByteInput, MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { fileAge } from './file-age.ts';
@@ -70,7 +76,7 @@ export async function* foundInRdb(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
   limits: SizeLimits,
-): AsyncGenerator<Found, void> {
+): Findings {
   const input = new ByteInput();
   try {
     yield* input.each(new RdbFile(input, limits).found(BASE_NAME.test(name)), chunks);

@@ -7,6 +7,7 @@ import { decompressLzf, isPossibleLzf } from './lzf.ts';
 const SHORT = 0;
 const MEDIUM = 1;
 const LONG = 2;
+const SHORT_MAX = 63;
 const LONG_32 = 0x80;
 const LONG_64 = 0x81;
 /** Special encodings of a string, which the rest of its first byte selects. */
@@ -54,6 +55,8 @@ export class RdbReader {
 
   /** Reads a key, value or element. If it is too long, the result is empty and `tooLongBytes` is set. */
   *text(bytesMax = this.textBytesMax): Reading<Uint8Array> {
+    const short = this.input.shortText(Math.min(bytesMax, SHORT_MAX));
+    if (short !== null) return short;
     const first = yield* this.input.byte();
     if (first >> 6 > LONG) return yield* this.specialText(first & 0x3f, bytesMax);
     const length = Number(yield* this.lengthAfter(first));

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { concatBytes, partOf } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { CliError, ExitCode, usageError } from '../exit.ts';
 
 /** The maximum length of a line. A value of 4 MiB fits, even if every byte is escaped. */
@@ -8,8 +9,6 @@ const LF = 0x0a;
 const CR = 0x0d;
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf] as const;
 
-const decoder = new TextDecoder();
-
 /**
  * Decodes UTF-8 strictly, and drops a byte-order mark. Text has no NUL: that is how the ASCII letters of
  * UTF-16 look, which would otherwise pass.
@@ -17,8 +16,10 @@ const decoder = new TextDecoder();
  * @throws CliError for any other bytes
  */
 export function decodeText(bytes: Uint8Array, name: string, hint = 'save it as UTF-8'): string {
-  if (!isUtf8(bytes) || bytes.includes(0)) throw usageError(`${name} is not UTF-8 text`, hint);
-  return decoder.decode(bytes);
+  const text = utf8Decode(bytes);
+  if (text.includes('\0') || (text.includes('\ufffd') && !isUtf8(bytes)))
+    throw usageError(`${name} is not UTF-8 text`, hint);
+  return text.startsWith('\ufeff') ? text.slice(1) : text;
 }
 
 /** A line of text without its line end. */
@@ -31,28 +32,31 @@ export interface TextLine {
 }
 
 /**
- * Splits text that arrives in chunks into lines, and yields each as soon as it is complete. Lines
+ * Splits text that arrives in chunks into lines, and yields those that each chunk completes. Lines
  * end with LF or CR LF. An empty last line doesn't count.
  * @throws CliError for a line that is too long.
  */
 export async function* textLines(
   chunks: AsyncIterable<Uint8Array>,
   bytesMax: number = LINE_BYTES_MAX,
-): AsyncGenerator<TextLine> {
+): AsyncGenerator<readonly TextLine[]> {
   let parts: Uint8Array[] = [];
   let length = 0;
   let number = 1;
   for await (const given of chunks) {
     // One copy for all of its lines, which are parts of it.
     const chunk = new Uint8Array(given);
+    const lines: TextLine[] = [];
     let from = 0;
-    for (let end = chunk.indexOf(LF); end >= 0; end = chunk.indexOf(LF, from)) {
-      yield { number, bytes: lineOf([...parts, chunk.subarray(from, end)]), hasEnd: true };
+    for (let end = given.indexOf(LF); end >= 0; end = given.indexOf(LF, from)) {
+      parts.push(chunk.subarray(from, end));
+      lines.push({ number, bytes: lineOf(parts), hasEnd: true });
       parts = [];
       length = 0;
       number++;
       from = end + 1;
     }
+    if (lines.length > 0) yield lines;
     if (from === chunk.length) continue;
     parts.push(chunk.subarray(from));
     length += chunk.length - from;
@@ -60,7 +64,7 @@ export async function* textLines(
       throw new CliError(ExitCode.Usage, `line ${number} is longer than ${bytesMax / 2 ** 20} MiB`);
     }
   }
-  if (length > 0) yield { number, bytes: lineOf(parts), hasEnd: false };
+  if (length > 0) yield [{ number, bytes: lineOf(parts), hasEnd: false }];
 }
 
 /** Joins the parts of a line, and removes a byte-order mark. Any line can start with one if files were

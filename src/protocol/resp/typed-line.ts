@@ -20,12 +20,15 @@ const ESCAPES = new Map<number, number>([
  * stands for that character. Single quotes allow only \'. White space or the end of the line must
  * follow a closing quote. Unlike in Redis, NUL is an ordinary character.
  * @param line without its line end. The arguments are copies.
+ * @param out the memory for the arguments. The line's length is enough, because unescaping never makes a
+ *   text longer.
  * @returns null if quotes are unbalanced.
  */
-export function splitInline(line: Uint8Array): Uint8Array[] | null {
+export function splitInline(
+  line: Uint8Array,
+  out: Uint8Array = new Uint8Array(line.length),
+): Uint8Array[] | null {
   const args: Uint8Array[] = [];
-  // The line's length is enough for the output, because unescaping never makes a text longer.
-  const out = new Uint8Array(line.length);
   let length = 0;
   for (let at = 0; ;) {
     while (at < line.length && isSpace(line[at]!)) at++;

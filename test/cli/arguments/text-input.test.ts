@@ -115,8 +115,9 @@ describe('lines', () => {
       yield* chunks;
     }
     const lines: string[] = [];
-    for await (const { number, bytes } of textLines(source())) {
-      lines.push(`${number} ${Buffer.from(bytes).toString('latin1')}`);
+    for await (const batch of textLines(source())) {
+      for (const { number, bytes } of batch)
+        lines.push(`${number} ${Buffer.from(bytes).toString('latin1')}`);
     }
     return lines;
   };
@@ -143,7 +144,7 @@ describe('lines', () => {
       });
     }
     const lines = textLines(source());
-    assert.equal((await lines.next()).value?.number, 1);
+    assert.equal((await lines.next()).value?.[0]?.number, 1);
     const end = lines.next();
     await new Promise(setImmediate);
     more();

@@ -14,17 +14,13 @@ async function typed(...lines: string[]): Promise<{ asked: unknown[]; replies: s
       if (args.includes('refused')) throw new Error('NOPERM');
       return { kind: 'array', items: [revision] };
     },
-    transaction: async (commands: unknown, { guards }: { guards: unknown }) => {
-      asked.push({ commands, guards });
-      return [];
-    },
   } as unknown as Client;
   const transaction = new TypedTransaction();
   const replies: string[] = [];
   for (const line of lines) {
-    const reply = await transaction
-      .take(client, line.split(' '), {})
-      .catch(({ message }) => message);
+    const reply = await Promise.try(() => transaction.take(client, line.split(' '), {})).catch(
+      ({ message }) => message,
+    );
     const isText = typeof reply === 'string' || reply === null;
     replies.push(isText ? String(reply) : 'text' in reply ? reply.text : reply.kind);
   }
@@ -34,16 +30,7 @@ async function typed(...lines: string[]): Promise<{ asked: unknown[]; replies: s
 test('a typed transaction is sent as one command by EXEC, with its watched keys', async () => {
   const { asked, replies } = await typed('GET a', 'WATCH a', 'MULTI', 'SET a 1', 'INCR a', 'EXEC');
   assert.deepEqual(replies, ['null', 'OK', 'OK', 'QUEUED', 'QUEUED', 'array']);
-  assert.deepEqual(asked, [
-    ['KEYREV', 'a'],
-    {
-      commands: [
-        ['SET', 'a', '1'],
-        ['INCR', 'a'],
-      ],
-      guards: [{ key: 'a', revision: 7 }],
-    },
-  ]);
+  assert.deepEqual(asked, [['KEYREV', 'a'], 'TRANSACTION IFREV a 7 3 SET a 1 2 INCR a'.split(' ')]);
 });
 
 test('a typed transaction with a mistake is dropped as a whole', async () => {
