@@ -8,6 +8,7 @@ import {
 } from '../../protocol/resp/command-connection.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import {
+  encodedBytes,
   encodeRequest,
   encodeRequests,
   type RequestWords,
@@ -16,7 +17,7 @@ import {
 import { type Address, formatAddress } from '../address.ts';
 import type { ConnectionReport } from '../reports.ts';
 import type { BlockingRequest } from '../requests/blocking.ts';
-import type { Read } from '../requests/read.ts';
+import { Read } from '../requests/read.ts';
 import { type Sessions, Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
 import { OTHER_CLUSTER } from './findings.ts';
@@ -68,8 +69,11 @@ export type AttemptOutcome =
  */
 export type ClientRequest = Uint8Array | Write | Read | BlockingRequest;
 
-const sizeOf = (request: ClientRequest): number =>
-  request instanceof Uint8Array ? request.length : sizeOfWords(request.args);
+function sizeOf(request: ClientRequest): number {
+  if (request instanceof Uint8Array) return request.length;
+  // The estimate for the others leaves room for the words of a session.
+  return request instanceof Read ? encodedBytes(request.args) : sizeOfWords(request.args);
+}
 
 function uploadMsMax(request: ClientRequest): number {
   const bytes = sizeOf(request);

@@ -23,14 +23,19 @@ export function encodeRequest(words: RequestWords): Uint8Array {
   return write(new ByteWriter(sizeOf(words)), [words]).copy();
 }
 
-/** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
-export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
+/** How many bytes a request has, if its texts are ASCII. */
+export function encodedBytes(words: RequestWords): number {
   let bytes = lengthLineBytes(words.length);
   for (const { length } of words) {
     loopStep();
     bytes += lengthLineBytes(length) + length + 2;
   }
-  const piece = arena.take(bytes);
+  return bytes;
+}
+
+/** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
+export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
+  const piece = arena.take(encodedBytes(words));
   const out = write(new ByteWriter(piece), [words]);
   // The piece fits exactly, unless a text isn't ASCII.
   return out.bytes === piece ? piece : out.view();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8Decode, utf8Encode } from '../../../src/base/bytes/utf8.ts';
+import { utf8Decode, utf8Encode, writeIfAscii } from '../../../src/base/bytes/utf8.ts';
 import { slow } from '../../amount.ts';
 import { fc } from '../../properties.ts';
 
@@ -37,6 +37,21 @@ test('decodes any bytes as TextDecoder does', { skip: slow }, async () => {
   await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (s) => assert.equal(utf8Decode(utf8Encode(s)), s)),
   );
+});
+
+test('converts text of each length around its thresholds, with any last character', () => {
+  for (const length of [0, 1, 62, 63, 64, 65, 255, 256, 257]) {
+    for (const last of ['', '\x7f', '\x80', '€', '😀']) {
+      const text = 'a'.repeat(length) + last;
+      const bytes = new TextEncoder().encode(text);
+      assert.deepEqual([utf8Encode(text), utf8Decode(bytes)], [bytes, text]);
+      const into = new Uint8Array(text.length + 9);
+      const isAscii = bytes.length === text.length;
+      assert.equal(writeIfAscii(into, 1, text), isAscii);
+      if (isAscii) assert.deepEqual(into.subarray(1, -8), bytes);
+      assert.ok(into.subarray(-8).every((byte) => byte === 0));
+    }
+  }
 });
 
 test('decodes long text', () => {
