@@ -15,9 +15,9 @@ import { isDotCommand, isLeaving, runDotCommand } from './dot-commands.ts';
 import type { Session } from './session.ts';
 
 /*
- * Ordinary commands go out in *waves*: the lines that have arrived are sent together (pipeline.ts), and the
- * next wave waits until their replies are written. Every other line runs alone. The first wave has one line.
- * Waves grow while their replies are short, so a slow reader of the output can't fill the memory.
+ * Ordinary commands go out in *waves*: the lines that have arrived are sent together (pipeline.ts), and
+ * the next wave waits until their replies are written. Every other line runs alone. The first wave has
+ * one line. Waves grow while their replies are short, so a slow reader can't fill the memory.
  */
 
 const WAVE_LINES_MAX = 512;

@@ -21,8 +21,8 @@ import { ReplySizes } from './reply-sizes.ts';
  * waits here until the predecessor has ended. A write never follows a plain read: if the reply to the
  * read were lost, a retry would see the write.
  *
- * Reads and writes by turns would thus need a round trip for each pair. So a read with a write close behind
- * it is sent in the session, if its reply is expected to be short. It then runs in the log, which is as
+ * Reads and writes by turns would thus need a round trip for each pair. So a read just before a write
+ * is sent in the session, if its reply is expected to be short. It then runs in the log, which is as
  * linearizable as level `index`, and a retry gets the stored reply. For the order it counts as a write.
  * Unless the cluster answers it, it is requeued as a plain read.
  *
@@ -40,7 +40,7 @@ const LATE = 'an earlier command for the same key did not end in time';
 /** A read goes into the session only if a write is among this many next commands. The log entries of a
  *  longer run of reads would cost more than the round trip that they save. */
 const READS_BEFORE_WRITE_MAX = 16;
-/** The room that reads in flight may take in the session: a quarter of the longest reply that it stores. */
+/** The room that reads in flight may take in the session: a quarter of its longest reply. */
 const SESSION_BYTES_MAX = 256 * 1024;
 
 /** The pending commands of one key, oldest first. */

@@ -4,8 +4,8 @@ import type { Argument } from '../requests/argument.ts';
 const STORED_BYTES = 128;
 
 /**
- * Predicts how much room the replies to the reads of one key would take in a session. A read is expected to
- * return as much as the last one with its name, and all that the client has written to the key since.
+ * Predicts how much room the replies to the reads of one key would take in a session. A read is expected
+ * to return as much as the last one with its name, and all that the client has written to the key since.
  */
 export class ReplySizes {
   /** By the name of a command: the length of its last reply, less `writtenBytes` at that time. */

@@ -143,7 +143,7 @@ export function valueIn(text: string, key: string, subject: string): unknown {
   return value;
 }
 
-/** Whether parsed JSON has a number of 2^53 or more. Searching its text would take longer than parsing it. */
+/** Whether parsed JSON has a number of 2^53 or more. Searching its text would be slower. */
 function hasLargeNumber(parsed: unknown): boolean {
   for (const left = [[parsed]]; left.length > 0;) {
     for (const part of left.pop()!) {

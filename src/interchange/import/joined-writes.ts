@@ -19,11 +19,11 @@ interface Batch {
 }
 
 /**
- * Joins consecutive writes into one command, which costs both sides much less: SETs without options into an
- * MSET, and others into an ATOMIC transaction.
+ * Joins consecutive writes into one command, which costs both sides much less: SETs without options into
+ * an MSET, and others into an ATOMIC transaction.
  *
- * A refused batch has changed nothing. Then its writes and all later ones of that kind are sent singly: so
- * the error names its key, and a user who may only use SET can import.
+ * A refused batch has changed nothing. Then its writes and all later ones of that kind are sent singly:
+ * so the error names its key, and a user who may only use SET can import.
  */
 export class JoinedWrites implements Target {
   private readonly target: Target;

@@ -48,7 +48,8 @@ export class ByteInput {
     return this.crc.bytes;
   }
 
-  /** Reads a length of one byte and that many bytes, if all have arrived and it isn't above `bytesMax`; otherwise nothing. */
+  /** Reads a length of one byte, and then that many bytes.
+   *  @returns null, without reading, if the length is above `bytesMax` or bytes are missing */
   shortText(bytesMax: number): Uint8Array | null {
     const length = this.chunk[this.at];
     if (length === undefined || length > bytesMax || this.at + length >= this.chunk.length)
