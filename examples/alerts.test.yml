@@ -36,6 +36,24 @@ tests:
               summary: 10.0.0.1:7100 does not answer.
               description: The cluster continues without it, but tolerates fewer other failures.
 
+  # A program lacks a permission. Redirects and rare errors are normal.
+  - interval: 1m
+    input_series:
+      - series: 'dkvs_errors_total{job="dkvs", node="n1", code="NOPERM"}'
+        values: "0+300x20"
+      - series: 'dkvs_errors_total{job="dkvs", node="n1", code="ERR"}'
+        values: "0+10x20"
+      - series: 'dkvs_errors_total{job="dkvs", node="n2", code="MOVED"}'
+        values: "0+300x20"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DkvsErrors
+        exp_alerts:
+          - exp_labels: { job: dkvs, code: NOPERM, severity: warning }
+            exp_annotations:
+              summary: Programs keep getting the error NOPERM.
+              description: "`dkvs top` shows the programs and their commands."
+
   # Commits wait for a member that can't store its snapshot.
   - interval: 15s
     input_series:

@@ -27,6 +27,15 @@ groups:
           summary: "{{ $labels.node }} has the problem {{ $labels.code }}."
           description: "`dkvs status` and the log of the node say what to do."
 
+      # The problem error-storm misses one failing program among many that work.
+      - alert: DkvsErrors
+        expr: sum by (job, code) (rate(dkvs_errors_total{code!~"MOVED|REDIRECT"}[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Programs keep getting the error {{ $labels.code }}.
+          description: "`dkvs top` shows the programs and their commands."
+
       - alert: DkvsFollowerUnreachable
         expr: dkvs_follower_up == 0
         for: 1m

@@ -7,8 +7,8 @@ const FILES = ['protocol/status.ts', 'protocol/cluster-time.ts', 'protocol/late-
 /** @param {string} text the source of the types @returns {string} a table for STATUS, and one for each object in it */
 export function statusDocs(text = FILES.map(source).join('\n')) {
   const allFieldsOf = (type) => {
-    const base = new RegExp(`interface ${type} extends (\\w+)`).exec(text)?.[1];
-    return [...fieldsOf(text, type), ...(base === undefined ? [] : allFieldsOf(base))];
+    const bases = new RegExp(`interface ${type} extends ([\\w, ]+) {`).exec(text)?.[1].split(', ');
+    return [...fieldsOf(text, type), ...(bases ?? []).flatMap(allFieldsOf)];
   };
   const sections = (heading, fields) => {
     const objects = [];

@@ -4,6 +4,7 @@ import type { LeaderTracker } from './cluster/leader-tracker.ts';
 import type { BufferBudget } from './connections/buffer-budget.ts';
 import type { Departures } from './connections/departures.ts';
 import type { PinnedSubscribers } from './connections/pinned-subscribers.ts';
+import type { Reports } from './connections/reports.ts';
 import type { UsualWait } from './connections/usual-wait.ts';
 import type { Scheduler, Semaphore } from './tasks.ts';
 
@@ -25,6 +26,7 @@ export interface Context {
   readonly usualWait: UsualWait;
   readonly buffers: BufferBudget;
   readonly pinned: PinnedSubscribers;
+  readonly reports: Reports;
   /** A link needs a permit while it opens. */
   readonly openings: Semaphore;
   /** An idle client needs one of these permits before it moves to a new link. */

@@ -15,6 +15,7 @@ import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
 import { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import { RefusedClients } from './connections/refused-clients.ts';
+import { Reports } from './connections/reports.ts';
 import type { Setup } from './connections/setup.ts';
 import { UsualWait } from './connections/usual-wait.ts';
 import {
@@ -95,6 +96,7 @@ export class Gateway {
       usualWait: new UsualWait(),
       buffers: new BufferBudget(tracker.limits),
       pinned: new PinnedSubscribers(),
+      reports: new Reports(options.clock),
       openings: new Semaphore(OPENING_LINKS_MAX),
       idleMoves: new Semaphore(IDLE_MOVES_MAX),
       counts: {
@@ -193,7 +195,9 @@ export class Gateway {
       connection.start(serve(connection));
     } else if (refused.size < context.tracker.limits.clientRefusalsMax) {
       refused.add(connection);
-      connection.send(lineReply(`-${TOO_MANY_CLIENTS}`));
+      const refusal = lineReply(`-${TOO_MANY_CLIENTS}`);
+      context.reports.failed(connection, '', refusal);
+      connection.send(refusal);
       connection.finish();
     } else connection.destroy();
     return connection;
@@ -247,6 +251,7 @@ export class Gateway {
     const isCheckDue = this.uncheckedMs >= CHECK_MS || this.isStopping;
     this.timer = clock.timer(nowMs + (isUrgent ? URGENT_TICK_MS : TICK_MS), () => this.tick());
     tracker.tick(elapsedMs);
+    if (isCheckDue) this.context.reports.send(tracker.nodes, target, this.connections);
     if (isHeldUp || isCheckDue) for (const node of tracker.nodes) node.probe();
     if (isCheckDue) this.check(nowMs);
     // Not every stream reports a drain after a short write.

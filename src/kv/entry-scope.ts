@@ -16,7 +16,7 @@ import { CopyingUndo } from './earlier/copying-undo.ts';
 import type { Keyspace } from './memory/keyspace.ts';
 import { bytesWithMargin, firstPartEnd, marginEnd, Takings } from './memory-margin.ts';
 import { mix } from './murmur3.ts';
-import type { Observers } from './observers.ts';
+import type { CommandListener, Observers } from './observers.ts';
 import { Borrower, repaid, totalOf, withLoan } from './overdrafts.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { allOf, fieldsOf, type Savepoint } from './savepoint.ts';
@@ -63,7 +63,8 @@ export type CommandEntry = Pick<
   // For code that runs other commands:
   | 'allOrNothing'
   | 'countLookups'
-  | 'reportCommand'
+  | 'listener'
+  | 'noteScriptError'
   | 'attemptScript'
   | 'attemptTransaction'
   | 'attempt'
@@ -327,10 +328,14 @@ export class EntryScope {
     if (this.isAwaited) this.observers.lookups.count(this.currentKeyspace, command);
   }
 
-  /** Tells `Observers.onCommand` about a command, also about one in a script or transaction. */
-  reportCommand(command: object): void {
-    const { onCommand } = this.observers;
-    if (onCommand !== null && this.isAwaited) onCommand(this.database, command);
+  /** `Observers.onCommand`, if this node answers the entry. */
+  get listener(): CommandListener | null {
+    return this.isAwaited ? this.observers.onCommand : null;
+  }
+
+  /** Counts an error that a command returns to a script. */
+  noteScriptError(reply: ErrorReply): void {
+    if (this.isAwaited) this.observers.scriptErrors.add(reply);
   }
 
   // What the entry has changed.

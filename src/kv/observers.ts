@@ -1,4 +1,5 @@
 import { byteString } from '../base/bytes/bytes.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import { AwaitedKeys, fullName } from './changes/awaited-keys.ts';
 import { ChangeRecorder } from './changes/change-recorder.ts';
 import { EXPIRED } from './changes/history.ts';
@@ -7,8 +8,13 @@ import type { EventNames } from './changes/key-events.ts';
 import { Publications } from './changes/publications.ts';
 import { Lookups } from './lookups.ts';
 import type { Savepoint } from './savepoint.ts';
+import { ScriptErrors } from './script-errors.ts';
 
-export type CommandListener = (database: number, command: object) => void;
+/** Follows the commands that run, also those within a script or a transaction. */
+export interface CommandListener {
+  began(database: number, command: object): void;
+  ended(command: object, reply: Reply): void;
+}
 
 /** What this node notes about the entries that it applies. It differs between nodes, so no result of a
  *  command may depend on it. */
@@ -16,6 +22,7 @@ export class Observers {
   readonly publications = new Publications();
   readonly awaitedKeys = new AwaitedKeys();
   readonly lookups = new Lookups();
+  readonly scriptErrors = new ScriptErrors();
   private commandListener: CommandListener | null = null;
   /** Only a replay in the command line has one. */
   private recorder: ChangeRecorder | null = null;

@@ -18,6 +18,7 @@ import type { Reread, RereadFindings } from './memory/reread.ts';
 import type { CommandListener, Observers } from './observers.ts';
 import { type ChangedSettings, shownSettings } from './redis-settings.ts';
 import type { ReplicatedState } from './replicated-state.ts';
+import type { ScriptErrors } from './script-errors.ts';
 import { SCRIPT_STEPS_SETTING } from './script-steps.ts';
 import { stateHash } from './snapshot/state-hash.ts';
 import { partsDigest } from './snapshot/state-parts.ts';
@@ -338,6 +339,17 @@ export abstract class StateView {
 
   get lookups(): Readonly<Lookups> {
     return this.observers.lookups;
+  }
+
+  get scriptErrors(): ScriptErrors {
+    return this.observers.scriptErrors;
+  }
+
+  /** What KEYREV would return, but without removing an expired key. Call it only between entries. */
+  storedRevisionOf(database: number, key: Uint8Array): Revision {
+    const { databases, parts } = this.state;
+    const keyspace = databases.all.find((one) => one.database === database);
+    return keyspace?.get(key)?.modRevision ?? parts.removals.revisionOf(key, database);
   }
 
   /** See `Observers.onCommand`. */

@@ -107,6 +107,7 @@ export interface LiveLog {
 /** A node's traffic in the last second. */
 export interface LiveTraffic {
   readonly commandsPerSecond: number;
+  readonly errorsPerSecond: number | null;
   /** The median latency of commands; null if there were none. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;

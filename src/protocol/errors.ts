@@ -1,4 +1,5 @@
 import { byteString } from '../base/bytes/bytes.ts';
+import { denialIn, denying } from '../base/replies/denial.ts';
 import { type ErrorReply, error, type Reply } from '../base/replies/reply.ts';
 import { isWrongArity, notAnInteger, syntaxError } from '../kv/commands/errors.ts';
 
@@ -326,7 +327,10 @@ export const transactionAborted: ErrorReply = error(
  * @param why the error of EXEC
  */
 export const transactionRefused = (why: ErrorReply): ErrorReply =>
-  error(`EXECABORT Transaction discarded because of: ${why.text.replace(/^ERR /, '')}`);
+  denying(
+    error(`EXECABORT Transaction discarded because of: ${why.text.replace(/^ERR /, '')}`),
+    denialIn(why),
+  );
 /** The codes for a lack of memory or disk space. EXEC reports them by `transactionRefused`. */
 export const NO_ROOM_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
 /** CLIENT TRACKING is accepted only with OPTIN: then a client asks before it caches a key, and DKVS can

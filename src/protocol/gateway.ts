@@ -15,8 +15,8 @@ import type { Limits } from '../base/limits.ts';
  *     REJECT name error              the error, with the effect of rejecting a command of that name
  *     CLASSIFY command [arg …]       a `NewCommand`, or the command's error if the node lacks it too
  *
- * gateway-introduction.ts has further arguments of PROBE and ATTACH, and deliveries.ts the subcommands
- * for subscribers.
+ * gateway-introduction.ts has further arguments of PROBE and ATTACH, deliveries.ts the subcommands
+ * for subscribers, and gateway-reports.ts those for statistics.
  *
  * One subcommand is for the gateway itself. DKVS's own clients reach the members with it, so that their
  * logins travel only on the gateway's connections:
@@ -93,6 +93,9 @@ export interface NodeReport {
   readonly messagesSinceMs: number;
   /** The setting `timeout`; 0: idle clients stay. */
   readonly idleTimeoutMs: number;
+  /** Whether the node takes ANSWERED and BUFFERS from this trunk now. A node of 0.16 lacks the field, and
+   *  doesn't know AGAIN either. */
+  readonly takesReports?: boolean;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;
   readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;

@@ -5,10 +5,11 @@ export const LONG_COMMAND_MS = 300;
 
 /** The sentence for the log and for `dkvs status`, without its full stop. */
 export function longCommandText(node: string, long: Omit<LongCommand, 'agoMs'>): string {
-  const { address, client, command, ms, user } = long;
+  const { address, client, command, ms, script, user } = long;
   const name = client === null ? '' : `, client ${client}`;
   const place = address === null ? '' : `, at ${address}`;
-  const text = `${command ?? 'A replicated command'} blocked ${node} for ${ms} ms (user ${user}${name}${place})`;
+  const what = (command ?? 'A replicated command') + (script ? ` with the script ${script}` : '');
+  const text = `${what} blocked ${node} for ${ms} ms (user ${user}${name}${place})`;
   return inAscii(text);
 }
 

@@ -1,6 +1,12 @@
 import { timeText } from './cluster-time.ts';
 import { lateCommitsText } from './late-commits.ts';
-import type { CertificateStatus, HealthStatus, MemoryStatus, Problem } from './status.ts';
+import type {
+  CertificateStatus,
+  ErrorStorm,
+  HealthStatus,
+  MemoryStatus,
+  Problem,
+} from './status.ts';
 
 /*
  * The one list of what can be wrong with a node. STATUS, `dkvs status`, the log, the metrics and the live
@@ -247,7 +253,24 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
         ],
     ),
   ),
+  'wrong-passwords': warning(
+    ({ name, wrongPasswords: storm }) =>
+      storm && [
+        `${name} has refused ${storm.count} logins in the last minute, most of them from ${programIn(storm)}.`,
+        'Correct the password of that program, or turn its user on. "dkvs acl log" lists the attempts.',
+      ],
+  ),
+  'error-storm': warning(
+    ({ name, errorStorm: storm }) =>
+      storm && [
+        `Clients of ${name} have got ${storm.count} errors in the last minute, above all ${storm.code} at ${programIn(storm)}.`,
+        '"dkvs top" shows the errors by program and command, and "dkvs acl log" the missing permissions.',
+      ],
+  ),
 };
+
+const programIn = ({ address, client, user }: ErrorStorm): string =>
+  `${address} (${user === null ? 'an unknown user' : `user ${user}`}${client === null ? '' : `, client ${client}`})`;
 
 const ROWS = Object.entries(PROBLEMS);
 

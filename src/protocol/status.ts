@@ -100,7 +100,7 @@ export interface Status extends HealthStatus {
 }
 
 /** The fields from which the problems of a node follow (problems.ts). */
-export interface HealthStatus extends SetupStatus {
+export interface HealthStatus extends SetupStatus, ErrorStatus {
   /** The name of the node. */
   readonly name: string;
   /** The names of the members whose data was found to differ. */
@@ -131,6 +131,28 @@ export interface HealthStatus extends SetupStatus {
   readonly heapBytesMax: number | null;
   /** How close the node is to its memory limit; null if it has none. */
   readonly memory: MemoryStatus | null;
+}
+
+export interface ErrorStatus {
+  /** The errors that the node's clients have got, as `total_error_replies` in `INFO`. */
+  readonly errors: number;
+  /** Null, unless the last minute had 100 errors, and one for every 100 commands. */
+  readonly errorStorm: ErrorStorm | null;
+  /** Null, unless the last minute had 10 wrong passwords. */
+  readonly wrongPasswords: ErrorStorm | null;
+}
+
+export interface ErrorStorm {
+  /** The errors of all programs in the last minute. */
+  readonly count: number;
+  /** The most frequent error of any one program. The other fields describe that program. */
+  readonly code: string;
+  /** Null if it has tried to log in as a user that doesn't exist. */
+  readonly user: string | null;
+  /** The name of its connections or its library; null if it has none. */
+  readonly client: string | null;
+  /** The address of one of its connections. */
+  readonly address: string;
 }
 
 export interface MemoryStatus {
@@ -255,6 +277,8 @@ export interface GatewayStatus {
 export interface LongCommand {
   /** Its name, in capitals; null if a different node got it. */
   readonly command: string | null;
+  /** The SHA-1 of its script, or of the first one in its transaction; null if it has none. */
+  readonly script: string | null;
   /** How long it ran. */
   readonly ms: number;
   /** How long ago it ended. */

@@ -1,3 +1,5 @@
+import type { LongCommand } from './status.ts';
+
 // The reply to TOP: the load on one node, as JSON. `dkvs top` adds up the replies of all members.
 // Names and keys are byte strings, with one character for each byte.
 
@@ -5,6 +7,9 @@
 export const TOP_MS_MAX = 600_000;
 /** The most rows of each table in a reply. */
 export const TOP_ROWS_MAX = 100;
+
+/** The name of a request whose first word may be no command at all. */
+export const UNKNOWN_COMMAND = '(unknown)';
 
 /** The load that a program, a command or a key has caused during the measurement. */
 export interface Load {
@@ -30,11 +35,19 @@ export interface Program {
   readonly port: number;
 }
 
+/** The errors of one kind that a program has got. */
+export interface ErrorRow extends Program {
+  readonly command: string;
+  readonly code: string;
+  /** A fixed phrase that tells errors with the code ERR apart, or empty (error-kinds.ts). */
+  readonly reason: string;
+  readonly count: number;
+}
+
 export interface TopTables {
   readonly total: Load;
   readonly programs: readonly (Load & Program)[];
   readonly commands: readonly (Load & { readonly name: string })[];
-  /** The keys of one command share its time and bytes equally. */
   readonly keys: readonly (Load & { readonly database: number; readonly key: string })[];
 }
 
@@ -42,10 +55,17 @@ export interface TopReport extends TopTables {
   readonly isLeader: boolean;
   /** How long the node has measured. A slow command makes that longer than the request said. */
   readonly durationMs: number;
+  /** A node of 0.16 has none of these. */
+  readonly errors?: readonly ErrorRow[];
+  readonly errorCount?: number;
+  readonly slowCommands?: readonly LongCommand[];
 }
 
 export const programId = ({ gateway, host, name, user }: Omit<Program, 'port'>): string =>
   `${host} ${gateway} ${name} ${user}`;
+
+export const errorId = (row: ErrorRow): string =>
+  `${row.code} ${row.command} ${row.reason} ${programId(row)}`;
 
 export const LOAD_COLUMNS = ['ms', 'commands', 'inBytes', 'connections', 'outBytes'] as const;
 

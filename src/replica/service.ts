@@ -5,6 +5,7 @@ import type { PeriodicPass } from '../base/periodic.ts';
 import type { Reply } from '../base/replies/reply.ts';
 import type { Address } from '../platform/network.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
+import type { ErrorStatus } from '../protocol/status.ts';
 import type { Effects } from '../raft/effects.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { GrowthLimit } from './space/growth-limit.ts';
@@ -51,6 +52,8 @@ export interface Service {
   readonly address: Address;
   /** The number of connected clients. */
   readonly clients: number;
+  /** The errors that they have got. */
+  readonly errors: ErrorStatus;
   /** Whether this node should become the leader, because it has the password that closes the cluster. */
   readonly needsToLead: boolean;
   /** What the node still holds for clients that have left. */

@@ -7,6 +7,7 @@ import type { ChangedSettings } from '../kv/redis-settings.ts';
 import type { Address } from '../platform/network.ts';
 import { clusterDown } from '../protocol/errors.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
+import type { ErrorStatus } from '../protocol/status.ts';
 import type { Effects } from '../raft/effects.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { Cause, Listening, ReplicaLog, Service } from '../replica/service.ts';
@@ -70,6 +71,10 @@ export class ClientService implements Service {
 
   get clients(): number {
     return this.node.connections.size;
+  }
+
+  get errors(): ErrorStatus {
+    return this.node.errors.status(this.context.options.clock.now());
   }
 
   get needsToLead(): boolean {
@@ -265,7 +270,7 @@ export class ClientService implements Service {
   }
 
   applied(entry: Entry, reply: Reply): void {
-    const { slowLog, subscriptions, traces } = this.context;
+    const { machine, slowLog, subscriptions, traces } = this.context;
     if (entry.type === EntryType.Command) this.router.forwarder.ownResults.applied(reply);
     this.reviewUsers(false);
     this.reviewSettings();
@@ -278,6 +283,8 @@ export class ClientService implements Service {
     const told = isCounted ? withReceivers(reply, entry.record, audiences, delivered) : reply;
     this.proposals.applied(entry, told);
     if (entry.type === EntryType.Command) slowLog.ran(entry.record, request, reply);
+    const { scriptErrors } = machine;
+    if (scriptErrors.exist) this.node.errorReplies.ofScripts(request, reply, scriptErrors.take());
   }
 
   installed(info: SnapshotInfo): void {

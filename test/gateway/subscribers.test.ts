@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
+import type { NodeParts } from '../../src/service/caller/client.ts';
 import { slow } from '../amount.ts';
 import type { Node } from '../replica/world.ts';
 import { FATES, GatewayWorld, type Program, type Setup } from './gateway-world.ts';
@@ -507,10 +508,13 @@ describe('a subscriber is closed', { skip: slow }, () => {
     });
     const quick = world.program('SUBSCRIBE news');
     const publisher = world.client(world.leader!);
+    const { node } = world.leader!.replica!.service as unknown as { node: NodeParts };
+    const unsentAtLeader = () =>
+      Math.max(...Array.from(node.connections, ({ output }) => output.unsentBytes));
     subscriber.pause();
     for (let i = 0; i < 400; i++) {
       publisher.ask('PUBLISH', 'news', '.'.repeat(8 * KIB));
-      if (i === 200) assert.doesNotMatch(publisher.ask('CLIENT', 'LIST'), / omem=\d{6}/);
+      if (i === 200) assert.ok(unsentAtLeader() < 100_000, `${unsentAtLeader()} bytes`);
     }
     world.run(500);
     assert.equal(quick.unread.length, 400);

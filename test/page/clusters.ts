@@ -32,7 +32,14 @@ export function node(name: string, changes: Partial<LiveNode> = {}): LiveNode {
     votedFor: 'n2',
     vote: true,
     log: logAt(40),
-    traffic: { commandsPerSecond: 0, p50Ms: null, p99Ms: null, fsyncsPerSecond: 0, fsyncMs: null },
+    traffic: {
+      commandsPerSecond: 0,
+      p50Ms: null,
+      p99Ms: null,
+      errorsPerSecond: 0,
+      fsyncsPerSecond: 0,
+      fsyncMs: null,
+    },
     keys: 12,
     dataBytes: 4096,
     memoryBytes: 61_000_000,
@@ -62,6 +69,7 @@ const traffic = {
   commandsPerSecond: 1240,
   p50Ms: 0.84,
   p99Ms: 2.6,
+  errorsPerSecond: 0,
   fsyncsPerSecond: 610,
   fsyncMs: 0.42,
 };

@@ -94,6 +94,7 @@ export class Play {
           commandsPerSecond: isLeader ? this.load * (0.9 + Math.random() * 0.2) : 0,
           p50Ms: isLeader ? 0.7 + Math.random() * 0.2 : null,
           p99Ms: isLeader ? 1.6 + Math.random() * 1.5 : null,
+          errorsPerSecond: 0,
           fsyncsPerSecond: this.load,
           fsyncMs: 0.3 + Math.random() * 0.2,
         },

@@ -20,7 +20,7 @@ export class LoneConnection {
     const node = {
       limits: smallLimits,
       fullLimits: smallLimits,
-      limitNotices: { note() {} },
+      errorReplies: { refused() {}, wrote() {} },
       view,
       follower: 'redirect',
       machine: new StateMachine(),

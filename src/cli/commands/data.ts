@@ -15,6 +15,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { CliCommand, CommandArguments } from '../command.ts';
 import { connectOptions, nodesOf, readLevelOf, readsOption, withClient } from '../connect.ts';
 import { findLeader, isAboutPrograms } from '../monitor/at-leader.ts';
+import { askAllMembers, isAboutAllMembers } from '../monitor/of-all-members.ts';
 import type { Io } from '../output/io.ts';
 import { failureIn } from '../output/partial-reply.ts';
 import { formatAnswer, formatOf } from '../output/reply-format.ts';
@@ -57,6 +58,7 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
     summary: 'Shows the settings of a node, or changes those of the cluster: GET, SET.',
   },
   { name: 'hotkeys', summary: 'Measures the hottest keys as Redis does: START, GET, STOP, RESET.' },
+  { name: 'latency', summary: 'Shows when a command last blocked a node: LATEST.' },
   { name: 'memory', summary: 'Shows how much a key counts for: USAGE.' },
   { name: 'object', summary: 'Shows how a key is stored: ENCODING, REFCOUNT.' },
   { name: 'pubsub', summary: 'Shows the subscribers of all nodes: CHANNELS, NUMSUB, NUMPAT.' },
@@ -87,8 +89,33 @@ async function commandAtLeader(
   return reply;
 }
 
+const needsAllMembers = (request: readonly Argument[], settings: Settings): boolean =>
+  isAboutAllMembers(request) && nodesOf(settings).length > 1;
+
+/** Prints one reply for the whole cluster. @throws CliError afterwards, if a member is missing */
+async function printOfAllMembers(
+  request: readonly Argument[],
+  settings: Settings,
+  io: Io,
+): Promise<number> {
+  const { missing, reply } = await withClient(settings, io, (client) =>
+    askAllMembers(client, request, nodesOf(settings), settings.duration('timeout', 1)),
+  );
+  io.stdout.write(formatAnswer(request, reply, formatOf(settings, io.stdout)));
+  if (missing.length === 0) return ExitCode.Ok;
+  const text = `The reply doesn't include ${listed(missing)}.`;
+  throw new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
+}
+
 const countsOf = (client: Client, settings: Settings): SubscriberCounts =>
   new SubscriberCounts(client, settings.duration('timeout', 1));
+
+const OF_ALL_MEMBERS: Readonly<Record<string, string>> = { acl: 'LOG', info: 'ERRORSTATS alone' };
+
+const membersNote = (name: string): readonly string[] =>
+  name in OF_ALL_MEMBERS
+    ? [`${OF_ALL_MEMBERS[name]} covers all members, unless --connect has only one address.`]
+    : [];
 
 function leaderNote(name: string): readonly string[] {
   const words = subcommandsOf(name).map((spec) => spec.name.toUpperCase().split('|'));
@@ -104,13 +131,14 @@ const containerCommands: readonly CliCommand[] = CONTAINERS.map(({ name, summary
   topic: TOPICS[subcommandsOf(name)[0]!.group],
   summary,
   usage: 'SUBCOMMAND [ARGUMENT …]',
-  description: ['The subcommand HELP lists the others.', ...leaderNote(name)],
+  description: ['The subcommand HELP lists the others.', ...leaderNote(name), ...membersNote(name)],
   examples: subcommandsOf(name).flatMap(({ examples }) => exampleLines(examples)),
   options: connectOptions,
   takesBytes: true,
   run: async ({ settings, words }, io) => {
     if (words.length === 0) throw usageError(`usage: dkvs ${name} SUBCOMMAND`);
     const request = [name.toUpperCase(), ...words];
+    if (needsAllMembers(request, settings)) return await printOfAllMembers(request, settings, io);
     const exactlyOnce = subcommandsOf(name).some(({ isRead, keys }) => !isRead && keys.first > 0);
     const send = (client: Client) =>
       isAboutPrograms(request) && nodesOf(settings).length > 1
@@ -132,7 +160,7 @@ const singleCommands: readonly CliCommand[] = commands.filter(isSingle).map((spe
     topic: TOPICS[spec.group],
     summary: spec.summary,
     usage: usageOf(spec),
-    description: [...spec.notes, ...spec.exits.map(({ note }) => note)],
+    description: [...spec.notes, ...spec.exits.map(({ note }) => note), ...membersNote(spec.name)],
     examples: exampleLines(spec.examples),
     options: [
       ...connectOptions,
@@ -170,6 +198,7 @@ async function runDataCommand(
   checkArity(spec, args.length + 1);
   const format = formatOf(settings, io.stdout);
   const request = [spec.name.toUpperCase(), ...args];
+  if (needsAllMembers(request, settings)) return await printOfAllMembers(request, settings, io);
   const reads = isRead(spec) ? readLevelOf(settings) : undefined;
   const send = async (client: Client) => {
     if (reads === 'stale') return await client.readStale(request);

@@ -10,36 +10,40 @@ import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { Screen } from '../output/screen.ts';
-import { type ClusterLoad, LoadMeter } from '../top/cluster-load.ts';
+import type { ClusterLoad } from '../top/cluster-load.ts';
+import { LoadMeter } from '../top/load-meter.ts';
 import { missingNodes, rowsThatFit, topJson, topLines } from '../top/render.ts';
 
 const DURATION_MS = 2000;
 const ROWS = 10;
 /** After this delay, the screen says that its tables are old. */
 const LATE_MS = 1000;
-const LATE = 'Waiting for a member that is busy or hangs. Any tables below are outdated.';
+const LATE = 'All members are busy or hang. Any tables below are outdated.';
 
 export const command: CliCommand = {
   name: 'top',
   group: 'cluster',
-  summary: 'Shows which programs, commands and keys cause the load.',
+  summary: 'Shows which programs, commands and keys cause the load, and who gets errors.',
   usage: '[--seconds N] [--rows N] [--json]',
   description: [
     'It measures at all members. On a terminal, it refreshes every two seconds until Ctrl-C. With',
     '--seconds or --json, or on a pipe, it measures once. To catch a rare command, measure longer.',
     'Each table has the rows that lead in any column, sorted by TIME:',
-    '  CMD/S        commands per second. A script or transaction counts once for each of its keys',
+    '  CMD/S        commands per second, as programs send them. Those within a script count as one',
     '  TIME         the share of the time that all commands ran, without waits for disks and the network',
-    '  IN/S, OUT/S  bytes per second. The keys of one command share its bytes and its time equally.',
-    "               A program's bytes include those that its gateway adds",
+    "  IN/S, OUT/S  bytes per second. A program's bytes include those that its gateway adds",
     '  CONNS        open connections with the same user, name, host and gateway',
     "  NAME         from CLIENT SETNAME, or else the client's library in parentheses",
     '  ADDRESS      of the busiest of these connections',
+    'If programs get errors, a fourth table has them. REDIS.PCALL stands for those that scripts catch.',
+    'Below the tables are the commands that have blocked a node in the last ten minutes.',
     'If a follower forwards commands, their time appears in an extra row with its name.',
     'The user needs +top and +status, and sees only the keys that it may read.',
     '--json prints one object with nodes (name, isLeader, error), total (connections), programs (user,',
     'name, address, gateway, connections), commands (name) and keys (database, key). All but nodes also',
-    'have commandsPerSecond, msPerSecond, timeShare, inBytesPerSecond and outBytesPerSecond.',
+    'have count, commandsPerSecond, msPerSecond, timeShare, inBytesPerSecond and outBytesPerSecond. Then',
+    'come errors (user, name, address, gateway, command, code, reason, count, errorsPerSecond) and',
+    'slowCommands (node, and the fields in STATUS). total also has errors and errorsPerSecond.',
     'The exit code is 5 if members are missing, and no leader could measure.',
   ],
   examples: ['dkvs top', 'dkvs top --seconds 2 --json', 'dkvs top --seconds 10 --rows 30'],
@@ -96,7 +100,7 @@ async function refresh(io: Io, meter: LoadMeter, rows: number | null): Promise<n
   try {
     for (;;) {
       const startedMs = performance.now();
-      const measuring = meter.measure(DURATION_MS);
+      const measuring = meter.measureNext(DURATION_MS);
       const late = realTimers().setTimeout(
         () => screen.show([LATE, ...lines.slice(1)]),
         DURATION_MS + LATE_MS,
@@ -106,7 +110,7 @@ async function refresh(io: Io, meter: LoadMeter, rows: number | null): Promise<n
         .finally(() => realTimers().clearTimeout(late));
       if (load === null) return ExitCode.Ok;
       if (lines.length === 0) checked(load);
-      lines = topLines(io, load, rows ?? rowsThatFit(load, io.stdout.rows));
+      lines = topLines(io, load, rows ?? rowsThatFit(load, io.stdout.rows, io.stdout.columns));
       screen.show(lines);
       await interruption.before(io.stdout.flushed());
       await interruption.pause(startedMs + DURATION_MS - performance.now());

@@ -4,7 +4,7 @@ import { askAll, leaderAmong, reachedAt } from '../../client/members/member-repo
 
 /** Every node answers these for itself, but programs and gateways are connected to the leader. */
 const ABOUT_PROGRAMS =
-  /^(client (kill|list|unblock)|slowlog (get|len|reset)|hotkeys (get|reset|start|stop))$/i;
+  /^(client (kill|list|unblock)|slowlog (get|len|reset)|latency latest|hotkeys (get|reset|start|stop))$/i;
 
 export function isAboutPrograms(request: readonly Argument[]): boolean {
   const words = request

@@ -2,8 +2,8 @@ import { listed } from '../../base/texts.ts';
 import { leaderAmong, type MemberReport } from '../../client/members/member-reports.ts';
 import { isWrongClock, wrongClockText } from '../../protocol/cluster-time.ts';
 import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
-import { longCommandText } from '../../protocol/long-commands.ts';
 import { problemText } from '../../protocol/problems.ts';
+import { distinctSlowCommands, slowCommandLine } from './slow-commands.ts';
 
 /** The problems of all members with their advice, and what the leader has noticed about the others. */
 export function problemHints(reports: readonly MemberReport[]): readonly string[] {
@@ -19,16 +19,11 @@ export function problemHints(reports: readonly MemberReport[]): readonly string[
   ];
 }
 
-/** Every member applies a slow write. If one of them knows its program, the others are left out. */
 function slowCommandHints(reports: readonly MemberReport[]): readonly string[] {
   const all = reports.flatMap(({ details, status }) =>
     (details?.slowCommands ?? []).map((long) => ({ ...long, node: status.name ?? status.address })),
   );
-  const isKnown = (user: string) => all.some((long) => long.user === user && long.command !== null);
-  const lines = all
-    .filter(({ command, user }) => command !== null || !isKnown(user))
-    .sort((a, b) => a.agoMs - b.agoMs)
-    .map((long) => `${longCommandText(long.node, long)}, ${Math.round(long.agoMs / 1000)} s ago.`);
+  const lines = distinctSlowCommands(all).map(slowCommandLine);
   const advice =
     'All other clients wait for such a command. "dkvs slowlog get" and "dkvs top" show keys.';
   return lines.length === 0 ? [] : [...lines, advice];

@@ -1,14 +1,6 @@
-import { utf8Decode } from '../../base/bytes/utf8.ts';
-import type { Client } from '../../client/client.ts';
-import { DkvsError, ReplyError } from '../../client/errors.ts';
 import {
-  type MemberReport,
-  reachedAt,
-  refusalIn,
-  silentLeader,
-} from '../../client/members/member-reports.ts';
-import { isAccessError } from '../../protocol/access-errors.ts';
-import {
+  type ErrorRow,
+  errorId,
   LOAD_COLUMNS,
   type Load,
   type Program,
@@ -16,88 +8,55 @@ import {
   type TopReport,
   type TopTables,
 } from '../../protocol/top.ts';
-import { FollowedNodes } from '../monitor/followed-nodes.ts';
+import { distinctSlowCommands, type SlowCommand } from '../monitor/slow-commands.ts';
 
-/** The members are looked up again after this time, and after a member has failed to answer. */
-const MEMBERS_VALID_MS = 10_000;
+export interface MemberAnswer {
+  /** The name of the member, or its address if that is unknown. */
+  readonly name: string;
+  /** Its report, or why there is none. */
+  readonly answer: TopReport | string;
+}
 
 export interface MeasuredNode {
-  /** The name of the member, or its address if that is unknown. */
   readonly name: string;
   readonly isLeader: boolean;
   /** Why its load is missing; null if it isn't. */
   readonly error: string | null;
 }
 
-/** The load of all members. Everything but `connections` is a rate per second. */
-export interface ClusterLoad extends TopTables {
+/** A row whose columns are rates per second, except for `connections`. */
+export type Rates<Row extends Load = Load> = Row & {
+  /** The number of commands, or of errors. */
+  readonly count: number;
+};
+
+type RatesOf<Table extends 'programs' | 'commands' | 'keys'> = Rates<TopTables[Table][number]>;
+
+/** The load of all members. */
+export interface ClusterLoad {
   readonly nodes: readonly MeasuredNode[];
+  readonly total: Rates;
+  readonly programs: readonly RatesOf<'programs'>[];
+  readonly commands: readonly RatesOf<'commands'>[];
+  readonly keys: readonly RatesOf<'keys'>[];
+  /** The most frequent first. Their column `commands` has the rate of the errors. */
+  readonly errors: readonly Rates<ErrorRow & Load>[];
+  readonly allErrors: Rates;
+  readonly slowCommands: readonly SlowCommand[];
 }
 
-/** Measures at all members concurrently, so it needs no leader, and covers what followers serve. */
-export class LoadMeter {
-  private readonly client: Client;
-  private readonly nodes: FollowedNodes;
-  private readonly timeoutMs: number;
-  private members: readonly MemberReport[] = [];
-  private membersValidUntilMs = Number.NEGATIVE_INFINITY;
+const NO_LOAD: Rates = { connections: 0, commands: 0, ms: 0, inBytes: 0, outBytes: 0, count: 0 };
 
-  constructor(client: Client, seeds: readonly string[], timeoutMs: number) {
-    this.client = client;
-    this.nodes = new FollowedNodes(seeds);
-    this.timeoutMs = timeoutMs;
-  }
-
-  /** @throws ReplyError if the login or a permission is refused */
-  async measure(durationMs: number): Promise<ClusterLoad> {
-    if (performance.now() >= this.membersValidUntilMs) {
-      this.members = await this.nodes.ask(this.client, this.timeoutMs);
-      const refusal = refusalIn(this.members);
-      if (refusal !== null) throw refusal;
-      const isAnyUp = this.members.some(({ details }) => details !== null);
-      if (isAnyUp) this.membersValidUntilMs = performance.now() + MEMBERS_VALID_MS;
-    }
-    const { members } = this;
-    const answers = await Promise.all(members.map((member) => this.ask(member, durationMs)));
-    const nodes = answers.map((answer, i) => ({
-      name: members[i]!.status.name ?? members[i]!.status.address,
-      isLeader: typeof answer !== 'string' && answer.isLeader,
-      error: typeof answer === 'string' ? answer : null,
-    }));
-    return { nodes, ...sumOf(answers.filter((answer) => typeof answer !== 'string')) };
-  }
-
-  /** @returns the member's report, or why there is none */
-  private async ask(member: MemberReport, durationMs: number): Promise<TopReport | string> {
-    // A leader that has missed the time for its status may be busy with the very load in question.
-    if (member.details === null && member !== silentLeader(this.members))
-      return member.error ?? 'no answer';
-    try {
-      const options = { deadlineMs: durationMs + this.timeoutMs };
-      const request = ['TOP', `${durationMs}`];
-      const reply = await this.client.commandTo(reachedAt(member.status), request, options);
-      return reply.kind === 'bulk' ? JSON.parse(utf8Decode(reply.bytes)) : 'not a DKVS node';
-    } catch (error) {
-      if (!(error instanceof DkvsError)) throw error;
-      if (error instanceof ReplyError) {
-        if (isAccessError(error.message)) throw error;
-        return error.message;
-      }
-      this.membersValidUntilMs = Number.NEGATIVE_INFINITY;
-      return 'no answer';
-    }
-  }
-}
-
-const NO_LOAD: Load = { connections: 0, commands: 0, ms: 0, inBytes: 0, outBytes: 0 };
-
-export function sumOf(reports: readonly TopReport[]): TopTables {
+export function loadOf(answers: readonly MemberAnswer[]): ClusterLoad {
+  const reports = answers.flatMap(({ answer, name }) =>
+    typeof answer === 'string' ? [] : { ...answer, node: name },
+  );
   /** Other fields, such as a program's port, come from the node where the row has the most commands. */
   function sum<Row extends Load>(
     rowsOf: (report: TopReport) => readonly Row[],
-    idOf: (row: Row) => string,
-  ): Row[] {
-    const sums = new Map<string, Row>();
+    idOf: (row: Row) => string = () => '',
+  ): Rates<Row>[] {
+    const sums = new Map<string, Rates<Row>>();
     for (const report of reports) {
       const seconds = report.durationMs / 1000;
       for (const row of rowsOf(report)) {
@@ -107,25 +66,40 @@ export function sumOf(reports: readonly TopReport[]): TopTables {
           column,
           (before?.[column] ?? 0) + row[column] / (column === 'connections' ? 1 : seconds),
         ]);
-        sums.set(idOf(row), { ...(isBusier ? row : before), ...Object.fromEntries(columns) });
+        const count = (before?.count ?? 0) + row.commands;
+        sums.set(idOf(row), {
+          ...(isBusier ? row : before),
+          ...Object.fromEntries(columns),
+          count,
+        });
       }
     }
     return [...sums.values()];
   }
-  const [total = NO_LOAD] = sum(
-    (report) => [report.total],
-    () => '',
-  );
+  const errorsOf = ({ errors = [] }: TopReport) =>
+    errors.map((row) => ({ ...NO_LOAD, ...row, commands: row.count }));
   return {
-    total,
-    programs: sum<Load & Program>((report) => report.programs, programId),
+    nodes: answers.map(({ answer, name }) => ({
+      name,
+      isLeader: typeof answer !== 'string' && answer.isLeader,
+      error: typeof answer === 'string' ? answer : null,
+    })),
+    total: sum(({ total }) => [total])[0] ?? NO_LOAD,
+    programs: sum<Load & Program>(({ programs }) => programs, programId),
     commands: sum(
-      (report) => report.commands,
+      ({ commands }) => commands,
       ({ name }) => name,
     ),
     keys: sum(
-      (report) => report.keys,
+      ({ keys }) => keys,
       ({ database, key }) => `${database} ${key}`,
+    ),
+    errors: sum(errorsOf, errorId).sort((a, b) => b.commands - a.commands),
+    allErrors: sum(({ errorCount = 0 }) => [{ ...NO_LOAD, commands: errorCount }])[0] ?? NO_LOAD,
+    slowCommands: distinctSlowCommands(
+      reports.flatMap(({ node, slowCommands = [] }) =>
+        slowCommands.map((one) => ({ ...one, node })),
+      ),
     ),
   };
 }

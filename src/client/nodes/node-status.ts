@@ -97,6 +97,7 @@ export function gatewaysIn(status: NodeStatus): readonly GatewayStatus[] {
 
 export const slowCommandsIn = (status: NodeStatus): readonly LongCommand[] =>
   status.list('slowCommands').map((long) => ({
+    script: long.text('script'),
     command: long.text('command'),
     ms: long.count('ms') ?? 0,
     agoMs: long.count('agoMs') ?? 0,

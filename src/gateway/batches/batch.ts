@@ -2,6 +2,7 @@ import { assert, present, unreachable } from '../../base/assert.ts';
 import { hasShortReply } from '../../protocol/commands/short-replies.ts';
 import { BLOCKED_INPUT_BYTES_MAX, clusterDown, tooMuchInput } from '../../protocol/errors.ts';
 import { type ConnectionState, RECENT } from '../../protocol/gateway.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
 import { codeOf, errorReply, type RawReply, textOf } from '../cluster/replies.ts';
@@ -305,6 +306,9 @@ export class Batch implements Work, Sender, CurrentBatch {
     const sentAtMs = clock.now();
     if (kind === 'blocked') retries.block();
     connection.acknowledge();
+    const { repetitions } = sent;
+    if (repetitions !== null && link.node.report?.takesReports !== undefined)
+      link.tell(repetitions, 1);
     const bytes = sent.encode(session);
     link.ask(bytes, sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
     connection.hasBegun ||= needSession;
@@ -442,9 +446,13 @@ export class Batch implements Work, Sender, CurrentBatch {
 
   /** Answers all remaining steps with an error. */
   private refuse(reason: RawReply): 'done' {
-    const { steps } = this;
+    const { connection, steps } = this;
     while (!steps.areAnswered) {
-      const { command, state } = steps.first;
+      const { before, command, copy, state } = steps.first;
+      if (copy === Copy.First)
+        for (const { kind, name } of [...before, command])
+          if (name !== '' || kind === 'unknown')
+            connection.context.reports.unsent(connection, name);
       assert(state === 'unsent', () => `a step that is ${state} was refused`);
       this.noteRefusal();
       steps.answerWith(refusalFor(command, reason));

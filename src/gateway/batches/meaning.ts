@@ -1,5 +1,15 @@
+import { isAboutCluster } from '../../protocol/error-kinds.ts';
 import { NOT_APPLIED_CODES } from '../../protocol/errors.ts';
-import { codeOf, isError, isTemporary, type RawReply } from '../cluster/replies.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
+import {
+  codeOf,
+  decode,
+  isError,
+  isTemporary,
+  lengthOf,
+  type RawReply,
+  unmarked,
+} from '../cluster/replies.ts';
 import type { Step } from './step.ts';
 
 /** The meaning of the replies to one *copy* of a step. Each retry sends a new copy. */
@@ -58,4 +68,12 @@ export function mayHaveRun({ effect, sequence }: Step, last: RawReply): boolean 
 export function isInvalid(replies: readonly RawReply[], last: RawReply): boolean {
   const cause = codeOf(last) === 'EXECABORT' ? replies.find(isError) : last;
   return cause !== undefined && INVALID.has(codeOf(cause));
+}
+
+/** What a node has counted of the copy that got these replies. */
+export function copyWith(replies: readonly RawReply[], last: RawReply): Copy {
+  if (isAboutCluster(codeOf(last))) return Copy.Sent;
+  const results = lengthOf(last) !== null && replies.length > 1 ? decode(last) : null;
+  const hasFailed = results?.kind === 'array' && results.items.some(({ kind }) => kind === 'error');
+  return hasFailed || replies.some((reply) => isError(unmarked(reply))) ? Copy.Failed : Copy.Ran;
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
 import type { RawReply } from '../cluster/replies.ts';
 import type { Command } from '../commands/command.ts';
 
@@ -41,6 +42,8 @@ export class Step {
   readonly effect: Effect;
   /** The replies with which a node has rejected its latest copy without logging it; otherwise null. */
   rejection: readonly RawReply[] | null = null;
+  /** The most that a copy has done so far, for the statistics of the nodes. */
+  copy: Copy = Copy.First;
   private currentState: StepState = 'unsent';
   private currentSequence = 0;
 
@@ -75,6 +78,11 @@ export class Step {
   send(): void {
     assert(this.effect !== 'write' || this.sequence > 0, () => 'a write is sent without a number');
     if (this.state !== 'inDoubt') this.enter('sent');
+  }
+
+  noteCopy(copy: Copy): this {
+    if (copy > this.copy) this.copy = copy;
+    return this;
   }
 
   reject(replies: readonly RawReply[]): void {

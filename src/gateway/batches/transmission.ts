@@ -3,18 +3,21 @@ import { shortLived } from '../../base/bytes/arena.ts';
 import { ByteWriter } from '../../base/bytes/bytes.ts';
 import { REPLY_BYTES } from '../../kv/sessions/follower-sessions.ts';
 import { type ConnectionState, parseState } from '../../protocol/gateway.ts';
+import { COPIES_MAX, Copy } from '../../protocol/gateway-reports.ts';
 import { ONCE_BYTES_MAX, writeOnce } from '../../protocol/resp/once-writer.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { codeOf, type RawReply, textOf } from '../cluster/replies.ts';
 import { changesChecks } from '../commands/command.ts';
 import type { RetryBudget } from '../retry-budget.ts';
-import { isInvalid, type Meaning, mayHaveRun, mayPass, meaningOf } from './meaning.ts';
+import { copyWith, isInvalid, type Meaning, mayHaveRun, mayPass, meaningOf } from './meaning.ts';
 import { LOST_OUTCOME, LOST_REPLY, refusalFor } from './refusals.ts';
 import type { Session } from './sessions.ts';
 import type { Step } from './step.ts';
 import type { Steps } from './steps.ts';
 
 const GET_STATE = encodeRequest(['GATEWAY', 'STATE']);
+
+const isFirstCopy = ({ copy }: Step): boolean => copy === Copy.First;
 
 /** The batch, as its transmissions see it. */
 export interface Sender {
@@ -70,6 +73,14 @@ export class Transmission {
 
   private repliesTo(step: Step): number {
     return step.before.length + 1 + Number(this.sender.changesState(step));
+  }
+
+  /** The request that precedes the steps if some were sent before; otherwise null. */
+  get repetitions(): Uint8Array | null {
+    const { sent } = this;
+    if (sent.every(isFirstCopy)) return null;
+    const copies = sent.map((step) => step.copy.repeat(this.repliesTo(step))).join('');
+    return encodeRequest(['GATEWAY', 'AGAIN', copies.slice(0, COPIES_MAX)]);
   }
 
   encode(session: Session | null): Uint8Array {
@@ -140,6 +151,7 @@ export class Transmission {
 
   /** Updates the state of a step that these replies leave unanswered. */
   private keep(step: Step, replies: readonly RawReply[], last: RawReply): void {
+    step.noteCopy(copyWith(replies, last));
     if (isInvalid(replies, last)) {
       // Even a rejected SELECT changes the link's state, so the next link has to see it too.
       if (step.command.kind !== 'select') this.invalid?.push([step, replies]);
@@ -164,7 +176,8 @@ export class Transmission {
   end(): boolean {
     const { invalid, sender, sent } = this;
     if (!this.isComplete)
-      for (const step of sent.slice(this.at)) this.settleCopy(step, LOST_OUTCOME);
+      for (const step of sent.slice(this.at))
+        this.settleCopy(step.noteCopy(Copy.Sent), LOST_OUTCOME);
     // A step in doubt keeps its number, so the numbers around it must stay too.
     if (invalid === null || invalid.length === 0 || sender.steps.areInDoubt) return false;
     for (const [step, replies] of invalid) if (step.state === 'unsent') step.reject(replies);

@@ -88,6 +88,19 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     return this.report !== null && this.silentMs < SILENT_MS;
   }
 
+  /** Whether `tell` may be called. */
+  get takesReports(): boolean {
+    const { probeLink, report } = this;
+    return (
+      report?.takesReports === true && probeLink?.takesRequests === true && !probeLink.owesReplies
+    );
+  }
+
+  /** Sends a request between two probes, and drops its reply. */
+  tell(request: Uint8Array): void {
+    this.probeLink?.tell(request, 1);
+  }
+
   get hasClients(): boolean {
     return this.links.size > Number(this.probeLink !== null);
   }

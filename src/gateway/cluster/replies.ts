@@ -13,7 +13,18 @@ const LF = 0x0a;
 const MINUS = 0x2d;
 
 export const lineReply = (text: string): RawReply => bytesOf(`${text}\r\n`);
-export const errorReply = ({ text }: ErrorReply): RawReply => lineReply(`-${text}`);
+
+/** No node has counted these. */
+const ownErrors = new WeakSet<RawReply>();
+
+/** An error that the gateway itself gives. */
+export function errorReply({ text }: ErrorReply): RawReply {
+  const reply = lineReply(`-${text}`);
+  ownErrors.add(reply);
+  return reply;
+}
+
+export const isOwnError = (reply: RawReply): boolean => isError(reply) && ownErrors.has(reply);
 
 export const OK: RawReply = lineReply('+OK');
 export const QUEUED: RawReply = lineReply('+QUEUED');

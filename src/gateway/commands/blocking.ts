@@ -4,6 +4,7 @@ import { BlockingRequest } from '../../client/requests/blocking.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { NOT_RUN } from '../../protocol/errors.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
 import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
 import { ask, Batch } from '../batches/batch.ts';
 import { Step } from '../batches/step.ts';
@@ -114,12 +115,12 @@ function* replaceLastIds(
   const isLastId = (id: Uint8Array | undefined) => id?.length === 1 && id[0] === DOLLAR;
   const asked = keys.filter((at) => isLastId(args[at + keys.length]));
   if (asked.length === 0) return null;
-  const steps = asked.map(
-    (at) =>
-      new Step(
-        { ...ownCommand('read', ['XREAD', 'STREAMS', present(args[at], 'a key'), '+']), isTyped },
-        'read',
-      ),
+  const steps = asked.map((at) =>
+    new Step(
+      { ...ownCommand('read', ['XREAD', 'STREAMS', present(args[at], 'a key'), '+']), isTyped },
+      'read',
+      // The statistics count the client's own XREAD.
+    ).noteCopy(Copy.Failed),
   );
   let answered = 0;
   let failure: RawReply | null = null;

@@ -55,6 +55,7 @@ function all<const N extends Name>(kind: CommandClass, ...names: N[]): Record<N,
 const CLASSES: Readonly<Record<Name, CommandClass>> = {
   ...all('local', 'ping', 'echo', 'time', 'info', 'role', 'status', 'lolwut', 'asking'),
   ...all('local', 'acl|cat', 'acl|dryrun', 'acl|genpass', 'acl|help', 'acl|save', 'acl|whoami'),
+  ...all('local', 'acl|log', 'latency|help', 'latency|histogram', 'latency|latest'),
   ...all('local', 'client|getname', 'client|help', 'client|id', 'client|info'),
   ...all('local', 'command', 'command|count', 'command|docs', 'command|getkeys', 'command|help'),
   ...all('local', 'command|info', 'command|list', 'config|get', 'config|help', 'config|resetstat'),

@@ -14,6 +14,7 @@ import { attachCommand, exchange, openLink, usableLink } from '../connections/li
 import { SHORT_OUTAGE_MS, SMALL_BYTES } from '../constants.ts';
 import type { Outcome } from '../retry-budget.ts';
 import type { Task } from '../tasks.ts';
+import { answer } from './replying.ts';
 import { AWAIT_MESSAGES, subscriptionsOf } from './subscribing.ts';
 
 // A relayed client stays at one node, usually a follower, and is disconnected if that node fails.
@@ -57,7 +58,8 @@ function copyAtFollower(connection: Connection): Task {
       if (!retries.hasRunOut && !isAbandoned)
         return tracker.destination === null ? 'leaderless' : 'failed';
       const why = tracker.whyNotReady ?? 'no node has accepted the connection in time';
-      connection.send(refusalFor(command, errorReply(clusterDown(why))));
+      connection.context.reports.unsent(connection, command.name);
+      answer(connection, command, refusalFor(command, errorReply(clusterDown(why))));
       return 'done';
     },
   });

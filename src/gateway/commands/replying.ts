@@ -3,6 +3,7 @@ import {
   codeOf,
   isError,
   isInteger,
+  isOwnError,
   isTemporary,
   lineReply,
   mapElements,
@@ -19,6 +20,7 @@ const MUST_SUCCEED: ReadonlySet<string> = new Set(['auth', 'hello', 'reset', 'se
 /** Gives the client the reply to one of its commands. */
 export function answer(connection: Connection, command: Command, reply: RawReply): void {
   connection.context.counts.commands++;
+  if (isOwnError(reply)) connection.context.reports.failed(connection, command.name, reply);
   const channels = connection.setup.messages.follow(command, reply);
   if (connection.context.pinned.isEmpty) connection.send(reply);
   else if (isPublish(command.name) && isInteger(reply))

@@ -169,7 +169,11 @@ const AFTER_MULTI: Readonly<Partial<Record<CommandClass, Handler>>> = {
   relay,
 };
 
+/** Serves QUIT, or bytes that aren't the Redis protocol. */
 function* endWith(connection: Connection, reply: RawReply): Task {
+  const { reports } = connection.context;
+  reports.unsent(connection, reply === OK ? 'quit' : '');
+  if (isError(reply)) reports.failed(connection, '', reply);
   connection.send(reply);
   connection.finish();
   yield;

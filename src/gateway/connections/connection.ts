@@ -385,6 +385,10 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     }
   };
 
+  get unreadBytes(): number {
+    return this.output.bufferedBytes + this.heldReplyBytes;
+  }
+
   get isBackedUp(): boolean {
     return this.output.bufferedBytes > 0;
   }

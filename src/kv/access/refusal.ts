@@ -1,6 +1,7 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
+import { deniedObject, denying } from '../../base/replies/denial.ts';
 import { type ErrorReply, error } from '../../base/replies/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
 import { databaseOutOfRange } from '../commands/errors.ts';
@@ -14,10 +15,20 @@ import { isDatabaseRule } from './rules.ts';
 import { METADATA } from './user.ts';
 import type { Account } from './users.ts';
 
-const noKey = error('NOPERM No permissions to access a key');
-const noChannel = error('NOPERM No permissions to access a channel');
+const NO_KEY = error('NOPERM No permissions to access a key');
+const NO_CHANNEL = error('NOPERM No permissions to access a channel');
 const noCommand = (user: string, { name }: Pick<PermissionsInfo, 'name'>): ErrorReply =>
-  error(`NOPERM User ${user} has no permissions to run the '${name}' command`);
+  denying(error(`NOPERM User ${user} has no permissions to run the '${name}' command`), {
+    reason: 'command',
+    user,
+    object: name,
+  });
+/** @param key null if the command needs all keys */
+const noKey = (user: string, key: Uint8Array | null): ErrorReply =>
+  denying(NO_KEY, { reason: 'key', user, object: key === null ? '*' : deniedObject(key) });
+/** @param name undefined if all channels are allowed */
+const channelRefusal = (user: string, name: Uint8Array | undefined): ErrorReply | null =>
+  name ? denying(NO_CHANNEL, { reason: 'channel', user, object: deniedObject(name) }) : null;
 const CHANGES = { name: 'changes', group: 'generic', flags: ['readonly', 'blocking'] } as const;
 const NO_COMMAND = /^NOPERM User (\S+) has no permissions to run the '([^']+)' command$/;
 
@@ -68,13 +79,14 @@ export function permissionRefusal(
   // A feed's position is valid only in one cluster, so its reader must be able to tell clusters apart.
   if (name === 'cluster|myid' && permissions.mayRun(CHANGES)) return null;
   if (!permissions.mayRun(info)) return noCommand(user, info);
-  return accessRefusal(permissions, info, args, level);
+  return accessRefusal(user, permissions, info, args, level);
 }
 
 const allowsDatabase = (permissions: Permissions, index: string): boolean =>
   isDatabaseRule(`+select|${index}`) && permissions.maySelect(Number(index));
 
 function accessRefusal(
+  user: string,
   permissions: Permissions,
   { access, keys }: CommandInfo,
   args: readonly Uint8Array[],
@@ -82,23 +94,23 @@ function accessRefusal(
 ): ErrorReply | null {
   if (access === 'none') return null;
   if (access === 'patterns') {
-    const isAllowed = (arg: Uint8Array) => permissions.maySubscribeToPattern(byteString(arg));
-    return args.slice(1).every(isAllowed) ? null : noChannel;
+    const isDenied = (arg: Uint8Array) => !permissions.maySubscribeToPattern(byteString(arg));
+    return channelRefusal(user, args.slice(1).find(isDenied));
   }
   if (typeof access === 'object' && 'channels' in access) {
-    const isAllowed = (arg: Uint8Array) => permissions.mayUseChannel(byteString(arg));
-    return args.slice(...access.channels).every(isAllowed) ? null : noChannel;
+    const isDenied = (arg: Uint8Array) => !permissions.mayUseChannel(byteString(arg));
+    return channelRefusal(user, args.slice(...access.channels).find(isDenied));
   }
   if (typeof access === 'object' && 'allKeys' in access) {
-    return permissions.mayAccessAllKeys(access.allKeys) ? null : noKey;
+    return permissions.mayAccessAllKeys(access.allKeys) ? null : noKey(user, null);
   }
   const wanted = typeof access === 'function' ? access(args, level) : access;
   const places = keyPlaces(keys, args, level).filter((place) => place < args.length);
-  const mayAccessAll = places.every((place, i) => {
+  const denied = places.find((place, i) => {
     const own = typeof wanted === 'number' ? wanted : (wanted[i] ?? wanted.at(-1)!);
-    return permissions.mayAccess(args[place]!, own);
+    return !permissions.mayAccess(args[place]!, own);
   });
-  return mayAccessAll ? null : noKey;
+  return denied === undefined ? null : noKey(user, args[denied]!);
 }
 
 /** TRANSACTION is MULTI … EXEC in one command, so it needs no permission of its own: a user who may run
@@ -118,7 +130,7 @@ function transactionRefusal(
       if (read === undefined || !isElementRead(read)) return null;
       const refusal = permissionRefusal(user, permissions, read, guard.read, level);
       if (refusal !== null) return refusal;
-    } else if (!permissions.mayAccess(guard.key, METADATA)) return noKey;
+    } else if (!permissions.mayAccess(guard.key, METADATA)) return noKey(user, guard.key);
   }
   let at = end;
   while (at < args.length) {

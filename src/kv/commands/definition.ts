@@ -105,7 +105,20 @@ function checkAndApply<T>(
 ): Reply {
   state.events.useNames(definition.events ?? PLAIN_EVENTS);
   if (definition.isRead) state.entry.countLookups(command as object);
-  state.entry.reportCommand(command as object);
+  const { listener } = state.entry;
+  if (listener === null) return applyToType(definition, state, command, replyBudget);
+  listener.began(state.entry.database, command as object);
+  const reply = applyToType(definition, state, command, replyBudget);
+  listener.ended(command as object, reply);
+  return reply;
+}
+
+function applyToType<T>(
+  definition: Operation<string, T>,
+  state: CommandContext,
+  command: T,
+  replyBudget: number | undefined,
+): Reply {
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;

@@ -226,10 +226,11 @@ class ScriptHost implements ScriptEngine {
 
   private execute(args: Uint8Array[], machine: Machine): Reply {
     const { state } = this;
-    let reply: Reply = unknownCommand;
+    let reply = unknownCommand as Reply;
     const units = state.work.costOf(() => {
       reply = this.replyTo(args);
     });
+    if (reply.kind === 'error') state.entry.noteScriptError(reply);
     if (state.entry.runsTransaction) stopAtLimit(reply);
     const steps = Math.ceil(units * STEPS_PER_UNIT);
     if (state.rules.scriptsPayOnce) this.paidSteps += steps;

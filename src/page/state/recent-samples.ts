@@ -4,11 +4,13 @@ import { leaderOf } from './roles.ts';
 export const MINUTE_MS = 60_000;
 const SAMPLE_MS = 250;
 
-/** The leader's stats at one time. All are null while there is no leader. */
+/** The leader's stats at one time. They are null while there is no leader. */
 export interface Sample {
   readonly atMs: number;
   readonly leader: string | null;
   readonly commandsPerSecond: number | null;
+  /** Of all nodes, because each counts those of its own clients. */
+  readonly errorsPerSecond: number | null;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly fsyncMs: number | null;
@@ -22,6 +24,7 @@ export class RecentSamples {
     const leader = leaderOf(cluster);
     const traffic = leader?.traffic ?? null;
     const name = leader?.name ?? null;
+    const errors = cluster.nodes.flatMap((node) => node.traffic?.errorsPerSecond ?? []);
     // The newest sample is overwritten until it is SAMPLE_MS old. A new leader always starts a new
     // sample.
     const [previous, newest] = this.samples.slice(-2);
@@ -31,6 +34,7 @@ export class RecentSamples {
       atMs,
       leader: name,
       commandsPerSecond: traffic?.commandsPerSecond ?? null,
+      errorsPerSecond: errors.length === 0 ? null : errors.reduce((sum, rate) => sum + rate),
       p50Ms: traffic?.p50Ms ?? null,
       p99Ms: traffic?.p99Ms ?? null,
       fsyncMs: traffic?.fsyncMs ?? null,

@@ -92,10 +92,11 @@ function niceMax(values: readonly number[]): number {
 }
 
 const commands = new Chart('Commands per second', ['commandsPerSecond']);
+const errors = new Chart('Errors per second', ['errorsPerSecond']);
 const latency = new Chart('Latency', ['p50Ms', 'p99Ms']);
 const disk = new Chart('Time to sync a write', ['fsyncMs']);
 
-/** Shows throughput, latency and disk. */
+/** Shows throughput, errors, latency and disk. */
 export function showCharts(samples: readonly Sample[]): void {
   // While no commands arrive, the last measured latency stays on display for a minute.
   const newest = (figure: Figure) =>
@@ -104,8 +105,12 @@ export function showCharts(samples: readonly Sample[]): void {
     const value = newest(figure);
     return value == null ? '–' : formatMs(value);
   };
-  const perSecond = samples.at(-1)?.commandsPerSecond;
-  commands.update(perSecond == null ? '–' : formatCount(perSecond), '', samples);
+  const rate = (figure: Figure) => {
+    const value = samples.at(-1)?.[figure];
+    return value == null ? '–' : formatCount(value);
+  };
+  commands.update(rate('commandsPerSecond'), '', samples);
+  errors.update(rate('errorsPerSecond'), '', samples);
   const slowest = newest('p99Ms') == null ? '' : `99 % within ${ms('p99Ms')}`;
   latency.update(ms('p50Ms'), slowest, samples);
   disk.update(ms('fsyncMs'), '', samples);

@@ -29,6 +29,18 @@ export const aclCommands = defineConnectionCommands([
   { ...acl, ...helpAbout('acl') },
   {
     ...acl,
+    name: 'acl|log',
+    inOrder: true,
+    examples: ['acl log 5'],
+    flags: ['admin', 'noscript'],
+    summary: 'Returns the logins and commands that this node has denied, the newest first.',
+    syntax: 'ACL LOG [count | RESET]',
+    remark:
+      'A node keeps 128 entries. A key is `(hidden)` unless the user may read it. The name of a ' +
+      "user that doesn't exist is `(unknown)`, because it may be a password.",
+  },
+  {
+    ...acl,
     name: 'acl|save',
     flags: ['admin', 'noscript'],
     summary: 'Accepted for scripts. Users are always stored.',

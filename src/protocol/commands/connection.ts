@@ -45,7 +45,8 @@ export const connectionCommands: readonly ConnectionCommand[] = definitions;
 
 /** Subcommands of Redis that DKVS lacks, for commands that it has. */
 const lacking: ReadonlyMap<string, readonly string[]> = new Map([
-  ['acl', words('load log')],
+  ['acl', words('load')],
+  ['latency', words('doctor graph history reset')],
   ['client', words('caching getredir import-source pause trackinginfo unpause')],
   [
     'cluster',

@@ -1,4 +1,4 @@
-import { defineConnectionCommands, helpAbout } from './connection-definition.ts';
+import { defineConnectionCommands, helpAbout, WORDS_MAX } from './connection-definition.ts';
 
 const measuring = { flags: ['admin'], group: 'server', inOrder: true } as const;
 
@@ -12,7 +12,7 @@ export const loadCommands = defineConnectionCommands([
     syntax: 'HOTKEYS GET',
     remark:
       'As in Redis 8.6, but with only the keys that the user may read. Bytes are estimates, and times ' +
-      'omit waits for disks and the network.',
+      'omit waits for disks and the network. The keys of `MGET`, `MSET` and scripts get their own bytes.',
   },
   { flags: [], group: 'server', ...helpAbout('hotkeys') },
   {
@@ -42,6 +42,23 @@ export const loadCommands = defineConnectionCommands([
     name: 'hotkeys|stop',
     summary: 'Stops the measurement, and keeps its result.',
     syntax: 'HOTKEYS STOP',
+  },
+  { flags: [], group: 'server', ...helpAbout('latency') },
+  {
+    ...measuring,
+    name: 'latency|histogram',
+    argumentsMax: WORDS_MAX,
+    summary: 'Returns no histograms, because a node keeps none.',
+    syntax: 'LATENCY HISTOGRAM [command [command ...]]',
+    remark: 'As in Redis with `latency-tracking no`. `INFO commandstats` has the average times.',
+  },
+  {
+    ...measuring,
+    name: 'latency|latest',
+    examples: ['latency latest'],
+    summary: 'Returns when a command last blocked this node, and for how long.',
+    syntax: 'LATENCY LATEST',
+    remark: 'The only event is `command`. Its threshold is always 300 ms.',
   },
   {
     ...measuring,

@@ -30,7 +30,7 @@ export interface LogStats {
   readonly snapshots: {
     readonly isTaking: boolean;
     readonly failures: number;
-    readonly transfers: { readonly error: string | null };
+    readonly transfers: { readonly error: string | null; readonly isReceiving: boolean };
   };
   readonly commits: { readonly late: LateCommits | null };
   readonly checks: CheckStats;
@@ -41,7 +41,7 @@ export interface LogStats {
 }
 
 const WHILE_JOINING: LogStats = {
-  snapshots: { isTaking: false, failures: 0, transfers: { error: null } },
+  snapshots: { isTaking: false, failures: 0, transfers: { error: null, isReceiving: false } },
   commits: { late: null },
   checks: { agreedIndex: INDEX_ZERO, differing: [] },
   diskCheck: { finishedAtMs: null },
@@ -64,7 +64,7 @@ interface ViewParts {
   readonly latencies: Latencies;
   readonly raft: Raft | null;
   readonly log: LogStats | null;
-  readonly parts: { readonly service: Pick<Service, 'clients' | 'whyCantServe'> };
+  readonly parts: { readonly service: Pick<Service, 'clients' | 'errors' | 'whyCantServe'> };
 }
 
 /**
@@ -151,6 +151,10 @@ export class NodeStats {
   /** Null if this node has no memory limit. */
   get memory(): MemoryStatus | null {
     return this.sources.memory.status;
+  }
+
+  get errors(): Service['errors'] {
+    return this.view.parts.service.errors;
   }
 
   get clients(): number {

@@ -92,6 +92,10 @@ export class SnapshotTransfers {
     });
   }
 
+  get isReceiving(): boolean {
+    return this.incoming !== null || this.accepted !== null;
+  }
+
   private readChunk(request: ReadSnapshot): void {
     const { follower, snapshot, offset, bytesMax } = request;
     const unsent = this.unsent.get(follower);

@@ -101,6 +101,7 @@ export function healthStatus(view: NodeView): HealthStatus {
     heapBytesMax: stats.host?.heapBytesMax ?? null,
     missingFile: view.missingFile,
     memory: stats.memory,
+    ...stats.errors,
     ...stats.setup(),
   };
 }

@@ -76,6 +76,19 @@ const timeIs =
 const isSilent = (follower: NodeStatus<FollowerStatus>): boolean =>
   (follower.count('lastHeardMs') ?? Number.POSITIVE_INFINITY) >= SILENT_AFTER_MS;
 
+/** These codes begin at 0, because Prometheus sees no increase in the first sample of a series. */
+const USUAL_CODES = ['ERR', 'NOAUTH', 'NOPERM', 'OOM', 'WRONGPASS', 'WRONGTYPE'];
+
+function errorCounts({ info }: NodeMetrics): Samples {
+  if (!info.has('total_error_replies')) return [];
+  const counts = new Map(USUAL_CODES.map((code) => [code, 0]));
+  for (const [name, text] of info) {
+    const code = /^errorstat_(.+)/.exec(name)?.[1];
+    if (code !== undefined) counts.set(code, Number(text.replace('count=', '')));
+  }
+  return Array.from(counts, ([code, count]) => [{ code }, count]);
+}
+
 const gauge = (name: string, help: string, read: Metric['read']): Metric => {
   return { name, type: 'gauge', help, read };
 };
@@ -206,6 +219,11 @@ export const metrics: readonly Metric[] = [
   ),
   counter('dkvs_log_written_bytes_total', 'Bytes written to the log.', field('log_bytes_written')),
   counter('dkvs_commands_total', 'Commands of clients.', field('total_commands_processed')),
+  counter(
+    'dkvs_errors_total',
+    "Errors that the node's clients have got, by code. Includes those that gateways make, and scripts catch.",
+    errorCounts,
+  ),
   gauge(
     'dkvs_command_p50_seconds',
     'Median time of the commands in the last second.',

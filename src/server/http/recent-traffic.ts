@@ -10,6 +10,7 @@ const SHORTEST_MS = 200;
 interface Sample {
   readonly atMs: number;
   readonly commands: number;
+  readonly errors: number | null;
   readonly fsyncs: number;
   readonly fsyncMs: number;
 }
@@ -28,6 +29,7 @@ export class RecentTraffic {
     const now: Sample = {
       atMs: nowMs,
       commands: count('commands'),
+      errors: status.count('errors'),
       fsyncs: count('fsyncs'),
       fsyncMs: count('fsyncMs'),
     };
@@ -40,9 +42,12 @@ export class RecentTraffic {
     const seconds = (nowMs - first!.atMs) / 1000;
     if (seconds * 1000 < SHORTEST_MS) return null;
     const fsyncs = now.fsyncs - first!.fsyncs;
+    const errors = (now.errors ?? 0) - (first!.errors ?? 0);
     const latency = status.object('latency');
     return {
       commandsPerSecond: Math.round((now.commands - first!.commands) / seconds),
+      // CONFIG RESETSTAT lowers the count.
+      errorsPerSecond: errors < 0 || now.errors === null ? null : Math.round(errors / seconds),
       p50Ms: latency?.count('p50Ms') ?? null,
       p99Ms: latency?.count('p99Ms') ?? null,
       fsyncsPerSecond: Math.round(fsyncs / seconds),

@@ -1,5 +1,6 @@
 import { bytesEqual, bytesOf, hex } from '../../base/bytes/bytes.ts';
 import { sha256 } from '../../base/bytes/sha256.ts';
+import { denying } from '../../base/replies/denial.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import type { Account } from '../../kv/access/users.ts';
 import type { StateView } from '../../kv/state-view.ts';
@@ -181,7 +182,10 @@ export class Logins {
     if (login.hasCaughtUp?.() !== true && !this.view.hasAppliedUntil(login.arrivedMs)) {
       return nowMs < login.refusedMs + USERS_MS ? null : usersUnknown;
     }
-    if (login.usersChanges === this.machine.users.changes) return wrongPassword;
+    if (login.usersChanges === this.machine.users.changes) {
+      const user = login.account?.name ?? null;
+      return denying(wrongPassword, { reason: 'auth', user, object: 'AUTH' });
+    }
     login.result = undefined;
     this.add(login);
     // If this very user has changed, the password may have been right, and earns no delay.

@@ -1,5 +1,7 @@
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { ClientAge } from '../../protocol/gateway.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
+import { SentCommands } from '../timing/sent-commands.ts';
 
 /** The commands that a gateway sends or repeats on a new link. */
 const SETS_LINK_UP: ReadonlySet<string> = new Set(['gateway', 'auth', 'hello']);
@@ -13,8 +15,9 @@ export class ClientActivity {
   inputBytes = 0;
   /** The last command that has passed the checks; it may not have run yet. */
   lastCommand: CommandSpec | null = null;
-  /** The number of commands that have run. */
+  /** The number of commands that have run or were queued, without a gateway's repetitions. */
   commands = 0;
+  readonly sent = new SentCommands();
   /** Whether the client has sent CLUSTER or READONLY, as only cluster clients do. */
   hasAskedCluster = false;
   /** When a gateway's client last sent something on an earlier link; null once it has used this one. */
@@ -51,11 +54,17 @@ export class ClientActivity {
   }
 
   countCommand(): void {
-    this.commands++;
+    if (!this.sent.isRepeat) this.commands++;
+  }
+
+  /** Takes back the count of the latest command, which only continues an earlier one. */
+  continued(): void {
+    this.uncountCommand();
+    this.sent.arrived({ name: this.lastCommand!.name, inner: [], copy: Copy.Ran, hasRun: true });
   }
 
   /** Takes back the count of a command that will be dispatched again. */
   uncountCommand(): void {
-    this.commands--;
+    if (!this.sent.isRepeat) this.commands--;
   }
 }

@@ -14,6 +14,7 @@ import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import type { NodeView } from '../../replica/node-view.ts';
+import type { AclLog } from '../access/acl-log.ts';
 import type { Identity } from '../access/identity.ts';
 import type { Logins } from '../access/logins.ts';
 import type { Backups } from '../backups/backups.ts';
@@ -22,6 +23,7 @@ import type { ChangeReaders } from '../changes/change-readers.ts';
 import type { Fences } from '../forwarding/fences.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
 import type { Gateways } from '../gateway/gateways.ts';
+import type { ErrorCounts } from '../load/error-counts.ts';
 import type { Measurements } from '../load/measurements.ts';
 import type { Members } from '../members/member-changes.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
@@ -144,6 +146,10 @@ export interface ListedClient extends ConnectedClient {
   probed(): boolean;
   /** Whether this is a gateway's probe or another member, rather than a client. */
   readonly isInternal: boolean;
+  /** Whether the client has logged in, or is the probe of a gateway that has such clients. */
+  readonly isInUse: boolean;
+  /** The memory of the commands that have no reply yet. */
+  readonly pendingBytes: number;
 }
 
 /** A client connection, as seen by handlers that make requests for the log or wait for it, such as ONCE,
@@ -235,6 +241,8 @@ export interface NodeParts {
   readonly gateways: Gateways;
   readonly outages: { readonly reviews: number };
   readonly logins: Logins;
+  readonly aclLog: AclLog;
+  readonly errors: ErrorCounts;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
   readonly measurements: Measurements;

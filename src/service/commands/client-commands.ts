@@ -1,7 +1,6 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { parseInt64 } from '../../base/numbers/int64.ts';
 import { bulk, integer, NULL, OK, type Reply, verbatim } from '../../base/replies/reply.ts';
-import { formatAddress } from '../../platform/network.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   badClientName,
@@ -14,17 +13,11 @@ import {
   unblockedByClient,
   unrecognizedOption,
 } from '../../protocol/errors.ts';
-import type {
-  Client,
-  ConnectedClient,
-  ConnectionHandler,
-  ListedClient,
-  Services,
-} from '../caller/client.ts';
+import type { Client, ConnectedClient, ConnectionHandler, ListedClient } from '../caller/client.ts';
 import { shownId } from '../gateway/gateway-link.ts';
 import { inSlices } from '../requests/awaited-reply.ts';
 import { fits, killFilter, listFilter } from './client-filter.ts';
-import { addressShownTo } from './gateway/program-address.ts';
+import { clientLine, type LineParts } from './client-line.ts';
 import { nameError } from './setup-commands.ts';
 
 // CLIENT …: the connected clients, and what they say about themselves.
@@ -122,7 +115,7 @@ export const tracking: ConnectionHandler = ({ settings }, _services, args) => {
   return OK;
 };
 
-export const info: ConnectionHandler<'address', ListedClient> = (connection, services) =>
+export const info: ConnectionHandler<LineParts, ListedClient> = (connection, services) =>
   verbatim(`${clientLine(connection, connection, services)}\n`);
 
 /** The client of a gateway takes the cluster for one server, which has no connections of its own. */
@@ -130,7 +123,7 @@ const isHiddenFrom = (caller: Client, other: ListedClient): boolean =>
   caller.gateway !== null && other.isInternal;
 
 /** CLIENT LIST, made in several turns. It includes clients that connect in the meantime. */
-export const list: ConnectionHandler<'address' | 'connections', ListedClient> = (
+export const list: ConnectionHandler<LineParts | 'connections', ListedClient> = (
   connection,
   services,
   args,
@@ -155,49 +148,6 @@ export const list: ConnectionHandler<'address' | 'connections', ListedClient> = 
     return isLast ? verbatim(slices.join('')) : null;
   });
 };
-
-/**
- * One line of CLIENT LIST, with Redis's fields in its order. Clients parse them as numbers, so
- * fields that DKVS doesn't measure are 0, not left out.
- */
-function clientLine(
-  caller: ListedClient,
-  client: ListedClient,
-  services: Services<'address'>,
-): string {
-  const { activity } = client;
-  const { settings, subscribed, transaction } = client;
-  const queued = transaction.isQueueing ? transaction.queue.length : -1;
-  const nowMs = services.now();
-  const seconds = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
-  return (
-    `id=${shownId(client)} addr=${addressShownTo(caller, client)} ` +
-    `laddr=${formatAddress(services.address)} fd=0 name=${settings.name} ` +
-    `age=${seconds(activity.connectedMs)} idle=${seconds(activity.idleSinceMs)} ` +
-    `flags=${flagsOf(client)} db=${client.settings.database} ` +
-    `sub=${subscribed.count('channel')} psub=${subscribed.count('pattern')} ` +
-    `ssub=${subscribed.count('shard')} ` +
-    `multi=${queued} watch=${transaction.guards.size} ` +
-    `qbuf=${client.socket.unparsedBytes} qbuf-free=0 argv-mem=0 ` +
-    `multi-mem=${transaction.queuedBytes} rbs=0 rbp=0 ` +
-    `obl=${client.output.unsentBytes} oll=0 omem=0 tot-mem=0 events=r ` +
-    `cmd=${activity.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${settings.tracking ? 0 : -1} ` +
-    `resp=${client.protocol} ` +
-    `lib-name=${settings.libraryName} lib-ver=${settings.libraryVersion} ` +
-    `tot-net-in=${activity.inputBytes} tot-net-out=${client.output.sentBytes} tot-cmds=${activity.commands}`
-  );
-}
-
-function flagsOf({ settings, socket, subscribed }: ListedClient): string {
-  const flags =
-    (subscribed.isEmpty ? '' : 'P') +
-    (socket.isWaiting ? 'b' : '') +
-    (settings.readonly ? 'r' : '') +
-    (settings.tracking ? 't' : '') +
-    (settings.noEvict ? 'e' : '') +
-    (settings.noTouch ? 'T' : '');
-  return flags === '' ? 'N' : flags;
-}
 
 export const unblock: ConnectionHandler<'connections' | 'waiting'> = (
   _connection,

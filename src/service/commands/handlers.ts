@@ -7,6 +7,7 @@ import type {
 } from '../caller/client.ts';
 import { indb, select } from '../caller/select.ts';
 import * as acl from './access/acl.ts';
+import { aclLog } from './access/acl-log-command.ts';
 import * as forwarded from './access/forwarded.ts';
 import * as backup from './backup-commands.ts';
 import { changes } from './changes.ts';
@@ -16,6 +17,7 @@ import * as command from './command.ts';
 import * as config from './config.ts';
 import { explain } from './diagnosis/explain.ts';
 import * as hotkeys from './diagnosis/hotkeys.ts';
+import * as latency from './diagnosis/latency.ts';
 import * as slowlog from './diagnosis/slowlog-commands.ts';
 import { top } from './diagnosis/top.ts';
 import { gateway } from './gateway/gateway-command.ts';
@@ -44,6 +46,7 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   'acl|dryrun': acl.dryRun,
   'acl|genpass': acl.generatePassword,
   'acl|help': help('acl'),
+  'acl|log': aclLog,
   'acl|save': acl.save,
   'acl|whoami': acl.whoAmI,
   'backup|begin': backup.begin,
@@ -142,6 +145,9 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   'hotkeys|reset': hotkeys.reset,
   'hotkeys|start': hotkeys.start,
   'hotkeys|stop': hotkeys.stop,
+  'latency|help': help('latency'),
+  'latency|histogram': latency.histogram,
+  'latency|latest': latency.latest,
   top,
   info,
   lolwut: server.lolwut,

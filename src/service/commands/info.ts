@@ -7,7 +7,7 @@ import { ASSURED_PART, dataBudgetOf } from '../../replica/space/memory-budget.ts
 import type { Client, ConnectionHandler, Services } from '../caller/client.ts';
 import { asAnnounced, asToldTo } from '../members/client-addresses.ts';
 
-type Counters = 'fences' | 'outages' | 'stats';
+type Counters = 'aclLog' | 'fences' | 'outages' | 'stats';
 /** The parts of the node whose stats INFO shows. */
 type Counted =
   Counters | 'connections' | 'gateways' | 'runId' | 'sentinel' | 'subscriptions' | 'waiting';
@@ -182,13 +182,13 @@ function persistenceFields({ view }: Services): Fields {
     ['log_batches_written', batches],
     ['log_bytes_written', bytes],
     ['fsyncs', syncs],
-    ['last_fsync_ms', lastSyncMs.toFixed(3)],
+    ...(syncs === 0 ? [] : [['last_fsync_ms', lastSyncMs.toFixed(3)] as const]),
   ];
 }
 
 /** The counters since the start of the node, by their names in INFO. */
 function counters(services: Services<Counters>): ReadonlyMap<string, number> {
-  const { fences, machine, outages, stats, view } = services;
+  const { aclLog, fences, machine, outages, stats, view } = services;
   return new Map([
     ['total_connections_received', stats.accepted],
     ['total_commands_processed', stats.rate.total()],
@@ -198,6 +198,10 @@ function counters(services: Services<Counters>): ReadonlyMap<string, number> {
     ['expired_keys', view.stats.expiry.expiredKeys],
     ['keyspace_hits', machine.lookups.hits],
     ['keyspace_misses', machine.lookups.misses],
+    ['acl_access_denied_auth', aclLog.totals.auth],
+    ['acl_access_denied_cmd', aclLog.totals.command],
+    ['acl_access_denied_key', aclLog.totals.key],
+    ['acl_access_denied_channel', aclLog.totals.channel],
     ['outage_reviews', outages.reviews],
     ['fences', fences.count],
   ]);
@@ -259,7 +263,7 @@ function replicationFields({ sentinel, view }: Services<'sentinel'>, client: Cli
     ['role', 'slave'],
     ...known,
     ['master_link_status', leader === null ? 'down' : 'up'],
-    ['master_sync_in_progress', 0],
+    ['master_sync_in_progress', view.stats.log.snapshots.transfers.isReceiving ? 1 : 0],
     ['slave_repl_offset', view.lastApplied],
     ['slave_read_only', 1],
     ['connected_slaves', 0],

@@ -1,5 +1,6 @@
 import type { Permissions } from '../../kv/access/permissions.ts';
 import type { Address, Stream } from '../../platform/network.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import { Identity } from '../access/identity.ts';
@@ -78,6 +79,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     this.gateway = link;
     this.portProfile = ONE_MASTER;
     if (link.age !== null) this.activity.continueFrom(link.age);
+    if (link.repeatsLogin) this.activity.sent.expectCopies(Copy.Ran);
     this.capabilities.codes = link.kind === 'commands';
     this.output.marksResults = link.kind === 'commands';
     if (link.kind === 'relayed') this.socket.distrustLateInput();
@@ -96,6 +98,11 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
 
   get permissions(): Permissions | null {
     return this.identity.permissions;
+  }
+
+  get pendingBytes(): number {
+    const { dispatcher, requester, socket } = this;
+    return requester.pendingBytes + dispatcher.next.bytes + (socket.deferred?.bytes ?? 0);
   }
 
   /** The RESP version in which the next replies are written. */

@@ -13,6 +13,7 @@ import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import { addressOf } from '../commands/gateway/program-address.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Origin, Request, Requester, Sender } from '../requests/request.ts';
+import type { SentCommand } from '../timing/sent-commands.ts';
 import { FallbackRedirect } from '../unserved/fallback-redirect.ts';
 import {
   type Answer,
@@ -105,7 +106,7 @@ export class ClientRequester implements Requester, Sender {
   /** Refuses all further commands of a member. The notice precedes the replies that are pending. */
   fence(): void {
     this.isFenced = true;
-    this.write(error(FENCE_NOTICE));
+    this.write(error(FENCE_NOTICE), null);
     this.connection.socket.flushLater();
   }
 
@@ -117,6 +118,10 @@ export class ClientRequester implements Requester, Sender {
   /** Whether the client has as many commands pending as it may. */
   get isFull(): boolean {
     return this.replies.isFull || this.hasPostponed;
+  }
+
+  get pendingBytes(): number {
+    return this.replies.pendingBytes;
   }
 
   /** The memory of the postponed reads, which the router doesn't count. */
@@ -163,13 +168,15 @@ export class ClientRequester implements Requester, Sender {
 
   /** Writes a reply that needs no request, after those to all earlier commands. */
   reply(reply: Reply): void {
-    const { socket } = this.connection;
+    const { activity, socket } = this.connection;
+    if (reply.kind === 'error') this.node.errorReplies.refused(this.connection, reply);
     if (!socket.takesReplies) return;
+    const sent = activity.sent.current;
     if (this.replies.length > 0) {
-      this.replies.push({ reply, bytes: 0 });
+      this.replies.push({ reply, bytes: 0, sent });
       return;
     }
-    this.send(reply);
+    this.send(reply, sent);
     socket.flushLater();
   }
 
@@ -197,14 +204,17 @@ export class ClientRequester implements Requester, Sender {
 
   private writeReady(): void {
     const { replies } = this;
-    for (let reply = replies.takeReply(); reply !== null; reply = replies.takeReply()) {
-      this.send(reply);
+    for (;;) {
+      const { nextSent } = replies;
+      const reply = replies.takeReply();
+      if (reply === null) break;
+      this.send(reply, nextSent);
     }
     this.connection.socket.flushLater();
   }
 
   /** Gives the client its next reply, or what takes the place of a refusal (unserved/table.ts). */
-  private send(reply: Reply): void {
+  private send(reply: Reply, sent: SentCommand | null): void {
     const { connection, fallback, node, withheld } = this;
     const { activity, socket } = connection;
     if (fallback.firstReplyMs === Number.POSITIVE_INFINITY && activity.lastCommand !== null) {
@@ -230,18 +240,18 @@ export class ClientRequester implements Requester, Sender {
       socket.hangUp();
       return;
     }
-    if (withheld.length > 0) for (const one of withheld.splice(0)) this.write(asLoading(one));
+    if (withheld.length > 0) for (const one of withheld.splice(0)) this.write(asLoading(one), null);
     const isLoading = answer === 'loading' || answer === 'loadingThenClose';
-    this.write(reply.kind === 'error' && isLoading ? asLoading(reply) : reply);
+    this.write(reply.kind === 'error' && isLoading ? asLoading(reply) : reply, sent);
   }
 
   /** Buffers a reply. Its command has had its effect, and the client may have had no chance to read the
    *  earlier ones. So only the memory limit of all clients can disconnect it (client-limits.ts). */
-  private write(reply: Reply): void {
+  private write(reply: Reply, sent: SentCommand | null): void {
     const { node } = this;
     const { capabilities, output, socket } = this.connection;
     if (socket.isClosed) return;
-    node.limitNotices.note(reply);
+    node.errorReplies.wrote(this.connection, reply, sent);
     this.window.wrote(reply, this.owesReplies, node.now());
     const { clientPauseOutputBytes } = node.limits;
     // A follower's shared connection must stay far below that limit. There, a long reply is replaced by

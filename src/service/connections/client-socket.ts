@@ -266,6 +266,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       }
       const { uploadSinceMs } = this;
       if (uploadSinceMs !== null) this.endUpload();
+      if (node.measurements.isActive || activity.sent.isBusy) {
+        const words = 'args' in item ? item.args : 'name' in item ? [item.name] : [];
+        node.measurements.arrived(this.connection, words);
+      }
       if ('args' in item) {
         const { args } = item;
         transaction.arrived(args[0]!);

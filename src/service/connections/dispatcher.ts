@@ -7,6 +7,7 @@ import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
 import { hasShortReply } from '../../protocol/commands/short-replies.ts';
 import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
 import type { OuterCommand, RequestEntrance } from '../caller/client.ts';
 import { catchUpWith, changesChecks, readsState } from '../caller/own-writes.ts';
 import { hashPasswords, hasPasswords, maySetUsers } from '../commands/access/hash-passwords.ts';
@@ -266,7 +267,10 @@ export class Dispatcher implements RequestEntrance {
     this.hasChangedChecks ||= changesChecks(spec);
     const answer = connection.transaction.add(spec, args, node, connection.profile);
     if (answer?.kind === 'error') node.stats.commands.rejected(spec);
-    else if (answer !== null && spec.where !== 'connection') node.stats.commands.called(spec);
+    else if (answer !== null && spec.where !== 'connection') {
+      connection.activity.countCommand();
+      if (!connection.activity.sent.isRepeat) node.stats.commands.called(spec);
+    }
     if (answer !== null) connection.requester.reply(answer);
     return answer !== null;
   }
@@ -307,6 +311,7 @@ export class Dispatcher implements RequestEntrance {
     const answer = this.handle(spec, args);
     if (answer === null) return null;
     if (startedMs !== null) node.measurements.answered(connection, spec, args, answer, startedMs);
+    if (connection.activity.sent.isRepeat) return answer;
     if (isDeferred(answer)) node.stats.commands.called(spec);
     else node.stats.commands.answered(spec, answer, node.now());
     return answer;
@@ -342,7 +347,8 @@ export class Dispatcher implements RequestEntrance {
     // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
     // count them under their own names.
     const sent = connection.activity.lastCommand;
-    request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
+    const counted = sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec;
+    request.countAs(counted, connection.activity.sent.current);
     this.requestsHeapBytes += request.traits.heapBytes;
     connection.requester.expect(request);
     if (connection.requester.isFull && hasShortReply(spec.name, args))
@@ -365,6 +371,7 @@ export class Dispatcher implements RequestEntrance {
       !request.traits.isPlainRead
     )
       this.node.clients.sessionQueue.answered(this.connection, countedAs?.name ?? '', reply!);
-    if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
+    if (countedAs !== null && (request.sent?.copy ?? Copy.First) === Copy.First)
+      this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
   }
 }

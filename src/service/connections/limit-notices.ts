@@ -1,7 +1,5 @@
 import { loopStep } from '../../base/long-loops.ts';
-import type { Reply } from '../../base/replies/reply.ts';
 import type { Log } from '../../platform/log.ts';
-import type { ErrorStats } from '../timing/error-stats.ts';
 
 /*
  * Logs the first refusal for each limit, because some client libraries hide errors from their programs.
@@ -91,34 +89,17 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
 };
 
-/** Only this many characters of an error are searched for the name of a limit, because a script may
- *  return a long error. */
-const SEARCHED_CHARS = 256;
-
 export class LimitNotices {
   private readonly log: Log;
-  /** Gets every error too, so that replies are searched only once. */
-  private readonly errors: ErrorStats;
   /** The limits that weren't logged since the start of the node. */
   private readonly unseen = new Map(Object.entries(KINDS));
 
-  constructor(log: Log, errors: ErrorStats) {
-    this.errors = errors;
+  constructor(log: Log) {
     this.log = log;
   }
 
-  /** Logs the reply if it is the first refusal for a limit. It looks into arrays too, which hold the
-   *  errors of a transaction's commands. */
-  note(reply: Reply): void {
-    if (reply.kind === 'error') this.noteError(reply.text);
-    else if (reply.kind === 'array') {
-      for (const item of reply.items) if (item.kind === 'error') this.noteError(item.text);
-    }
-  }
-
-  private noteError(error: string): void {
-    const start = error.slice(0, SEARCHED_CHARS);
-    this.errors.count(start);
+  /** Logs an error if it is the first refusal for a limit. @param start the start of its text */
+  note(start: string): void {
     for (const [limit, kind] of this.unseen) {
       loopStep();
       const found = kind.text.exec(start)?.[0];

@@ -8,6 +8,7 @@ import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { NodeView } from '../../replica/node-view.ts';
+import { AclLog } from '../access/acl-log.ts';
 import type { FirstAdministrator } from '../access/first-administrator.ts';
 import { Logins } from '../access/logins.ts';
 import { Backups } from '../backups/backups.ts';
@@ -16,6 +17,7 @@ import type { ClientStats, ListedClient, NodeParts } from '../caller/client.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
 import { Fences } from '../forwarding/fences.ts';
 import { Gateways } from '../gateway/gateways.ts';
+import { ErrorCounts } from '../load/error-counts.ts';
 import type { Measurements } from '../load/measurements.ts';
 import { Members } from '../members/member-changes.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
@@ -32,6 +34,7 @@ import { Isolation } from '../unserved/isolation.ts';
 import type { Outages } from '../unserved/outages.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
 import { Clients } from './clients.ts';
+import { ErrorReplies } from './error-replies.ts';
 import { ForwardedUploads } from './forwarded-uploads.ts';
 import { LimitNotices } from './limit-notices.ts';
 import { ClientTurns } from './waits/client-turns.ts';
@@ -57,6 +60,8 @@ export class NodeServices implements NodeParts {
   readonly gateways = new Gateways();
   readonly outages: Outages;
   readonly logins: Logins;
+  readonly aclLog = new AclLog();
+  readonly errors: ErrorCounts;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
   readonly measurements: Measurements;
@@ -81,7 +86,7 @@ export class NodeServices implements NodeParts {
   readonly clients: Clients;
   readonly turns: ClientTurns;
   readonly firstAdministrator: FirstAdministrator;
-  readonly limitNotices: LimitNotices;
+  readonly errorReplies: ErrorReplies;
   readonly uploads: ForwardedUploads;
 
   constructor(context: ServiceContext, router: Router) {
@@ -116,7 +121,8 @@ export class NodeServices implements NodeParts {
     this.turns = new ClientTurns(context);
     this.clock = options.clock;
     this.firstAdministrator = context.firstAdministrator;
-    this.limitNotices = new LimitNotices(options.log, this.stats.errors);
+    this.errors = new ErrorCounts(this.stats.errors, this.measurements, this.stats.rate.total);
+    this.errorReplies = new ErrorReplies(this, new LimitNotices(options.log));
     this.uploads = new ForwardedUploads(view);
   }
 

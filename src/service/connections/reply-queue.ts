@@ -1,6 +1,7 @@
 import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/replies/reply.ts';
+import type { SentCommand } from '../timing/sent-commands.ts';
 
 /** The place of one reply in the order of a connection's commands. */
 export interface PendingReply {
@@ -8,6 +9,7 @@ export interface PendingReply {
   reply: Reply | null;
   /** The memory that the command uses until it is answered. */
   readonly bytes: number;
+  readonly sent?: SentCommand | null;
   /** Whether the command is a plain read in this node's log. */
   readonly isAppendedRead?: boolean;
   readonly isAnswered?: boolean;
@@ -73,6 +75,11 @@ export class ReplyQueue {
   /** Whether this reply is the next to be written. */
   isNext(place: PendingReply): boolean {
     return this.pending.peek() === place;
+  }
+
+  /** The command whose reply is the next to be written. */
+  get nextSent(): SentCommand | null {
+    return this.pending.peek()?.sent ?? null;
   }
 
   /** Removes the next reply to write; null if it isn't there yet. */

@@ -1,6 +1,8 @@
 import type { Address } from '../../platform/network.ts';
 import type { Introduction } from '../../protocol/gateway-introduction.ts';
+import type { Buffers } from '../../protocol/gateway-reports.ts';
 import type { GatewayStatus } from '../../protocol/status.ts';
+import type { GatewayLink } from './gateway-link.ts';
 
 /** A gateway probes four times a second. It stays listed while it replaces its connection. */
 export const GATEWAY_FORGOTTEN_MS = 5000;
@@ -8,6 +10,8 @@ export const GATEWAY_FORGOTTEN_MS = 5000;
  *  monitoring system with labels. */
 export const GATEWAYS_MAX = 512;
 export const GATEWAYS_PER_IP_MAX = 64;
+
+const NO_BUFFERS: Buffers = { inputBytes: 0, outputBytes: 0 };
 
 interface Entry {
   readonly status: GatewayStatus;
@@ -19,6 +23,7 @@ export class Gateways {
   private readonly byId = new Map<string, Entry>();
   /** By the address of a trunk. All its links share that object, and one of them carries the probes. */
   private readonly byTrunk = new WeakMap<Address, GatewayStatus>();
+  private readonly buffersByTrunk = new WeakMap<Address, ReadonlyMap<number, Buffers>>();
 
   probed(remote: Address, said: Introduction, nowMs: number): void {
     const ip = remote.host;
@@ -34,6 +39,16 @@ export class Gateways {
   nameAt(remote: Address): string {
     const { host = remote.host, listen = null } = this.byTrunk.get(remote) ?? {};
     return listen === null ? host : `${host}:${listen.replace(/^.*:(?=\d+$)/, '')}`;
+  }
+
+  /** Replaces what a gateway has reported about the clients of one trunk. */
+  noteBuffers(remote: Address, byClient: ReadonlyMap<number, Buffers>): void {
+    this.buffersByTrunk.set(remote, byClient);
+  }
+
+  /** What a client's gateway holds for it. */
+  buffersOf({ gateway, remote }: { gateway: GatewayLink | null; remote: Address }): Buffers {
+    return (gateway && this.buffersByTrunk.get(remote)?.get(gateway.clientId)) ?? NO_BUFFERS;
   }
 
   /** In the order of their first probes. */

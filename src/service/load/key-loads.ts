@@ -5,6 +5,10 @@ import { READ } from '../../kv/access/user.ts';
 import type { Load } from '../../protocol/top.ts';
 import { Ranking, Tally } from './ranking.ts';
 
+export type Cost = Pick<Load, 'ms' | 'inBytes' | 'outBytes'>;
+
+export const NO_COST: Cost = { ms: 0, inBytes: 0, outBytes: 0 };
+
 /** A key with its database, as one string. */
 export const keyId = (database: number, key: Uint8Array): string =>
   String.fromCharCode(database) + byteString(key);
@@ -26,11 +30,13 @@ export class KeyTally extends Tally {
 export class KeyLoads {
   private readonly ranking = new Ranking((id) => new KeyTally(id));
 
-  /** Counts a command for each of its keys. As in Redis, they share its time and bytes equally. */
-  add(keyIds: ReadonlySet<string>, load: Load): void {
-    for (const id of keyIds) {
+  /** @param isRepeat whether the command was counted before */
+  add(costs: ReadonlyMap<string, Cost>, isRepeat: boolean): void {
+    for (const [id, cost] of costs) {
       loopStep();
-      this.ranking.rowOf(id).add(load, 1 / keyIds.size);
+      const row = this.ranking.rowOf(id);
+      row.add(cost);
+      if (!isRepeat) row.commands++;
     }
   }
 

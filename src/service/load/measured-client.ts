@@ -9,8 +9,13 @@ export interface MeasuredClient {
   readonly gateway: GatewayLink | null;
   readonly isInternal: boolean;
   readonly identity: { readonly name: string; readonly account: object | null };
-  readonly settings: { readonly name: string; readonly libraryName: string };
+  readonly settings: {
+    readonly database: number;
+    readonly name: string;
+    readonly libraryName: string;
+  };
   readonly activity: Readonly<ClientActivity>;
+  readonly transaction: { readonly isQueueing: boolean; readonly queue: readonly object[] };
   readonly output: { readonly sentBytes: number };
   readonly socket: { readonly isClosed: boolean };
 }

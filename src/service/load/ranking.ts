@@ -11,13 +11,12 @@ export class Tally implements Load {
   inBytes = 0;
   outBytes = 0;
 
-  /** @param share the part of the time and the bytes that counts here */
-  add(load: Load, share = 1): void {
-    this.connections += load.connections;
-    this.commands += load.commands;
-    this.ms += share * load.ms;
-    this.inBytes += share * load.inBytes;
-    this.outBytes += share * load.outBytes;
+  add(load: Partial<Load>): void {
+    this.connections += load.connections ?? 0;
+    this.commands += load.commands ?? 0;
+    this.ms += load.ms ?? 0;
+    this.inBytes += load.inBytes ?? 0;
+    this.outBytes += load.outBytes ?? 0;
   }
 }
 

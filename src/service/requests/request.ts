@@ -19,6 +19,7 @@ import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts
 import type { SessionSlot } from '../forwarding/session-slot.ts';
 import type { MeasuredClient } from '../load/measured-client.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
+import type { SentCommand } from '../timing/sent-commands.ts';
 import type { RefusalWindow } from './refusal-window.ts';
 import { type CopyEvent, isInDoubt, type RequestState, stateAfter } from './request-state.ts';
 
@@ -209,6 +210,7 @@ class MutableRequest implements PipelinedCommand {
 
   /** The command under which INFO counts this request; null if no client has sent it. */
   countedAs: CommandSpec | null = null;
+  private sentCommand: SentCommand | null = null;
   /** The trace that times the command; null if it isn't traced. */
   trace: CommandTrace | null = null;
   private convert: ((reply: Reply) => Reply) | null = null;
@@ -299,8 +301,15 @@ class MutableRequest implements PipelinedCommand {
     this.hashSlot ||= commandSlot(spec, args);
   }
 
-  countAs(spec: CommandSpec): void {
+  countAs(spec: CommandSpec, sent: SentCommand | null): void {
     this.countedAs = spec;
+    this.sentCommand = sent;
+  }
+
+  /** See `SentCommands`, and `sentAs`. */
+  get sent(): SentCommand | null {
+    if (this.countedAs !== null) return this.sentCommand;
+    return this.connection.sender?.client?.activity.sent.current ?? null;
   }
 
   /** The command as its client has named it. The record may differ, with LPUSH for RPUSH.

@@ -1,21 +1,14 @@
-import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
-
 /** As in Redis. Scripts choose their own codes, so there could be any number of them. */
 const CODES_MAX = 128;
-const CODE = /^[A-Z][A-Z\d_]{0,31}(?= |$)/;
 
-/** Counts error replies by their code, for `INFO errorstats`. A code that is no plain word in capitals, or
- *  is one too many, counts as ERR. */
+/** Counts error replies by their code, for `INFO errorstats`. A code that is one too many counts as ERR. */
 export class ErrorStats {
   private readonly counts = new Map<string, number>();
 
-  count(text: string): void {
+  count(wanted: string, count: number): void {
     const { counts } = this;
-    const word = CODE.exec(text)?.[0];
-    const code = word !== undefined && (counts.has(word) || counts.size < CODES_MAX) ? word : 'ERR';
-    const count = counts.get(code) ?? 0;
-    // A part of a string can keep the whole in memory, so a new code is copied.
-    counts.set(count === 0 ? byteString(bytesOf(code)) : code, count + 1);
+    const code = counts.has(wanted) || counts.size < CODES_MAX ? wanted : 'ERR';
+    counts.set(code, (counts.get(code) ?? 0) + count);
   }
 
   reset(): void {

@@ -12,7 +12,10 @@ const KEPT_MAX = 3;
  * permission for a key, so only SLOWLOG has that.
  */
 export class LongCommands {
-  /** The latest one of each command and user, the newest first. */
+  /** For LATENCY LATEST; null if there was none since the start. */
+  latest: { readonly wallMs: number; readonly ms: number; readonly longestMs: number } | null =
+    null;
+  /** The latest one of each command, script and user, the newest first. */
   private kept: { readonly atMs: number; readonly long: Omit<LongCommand, 'agoMs'> }[] = [];
   private readonly clock: Clock;
   private readonly log: Log;
@@ -25,6 +28,7 @@ export class LongCommands {
   /** @param name as in the table of commands; null if no client of this node has sent it */
   add(
     name: string | null,
+    script: string | null,
     durationMs: number,
     userName: string,
     origin: { readonly remote: Address; readonly name: string } | null,
@@ -33,15 +37,18 @@ export class LongCommands {
     const user = inAscii(userName);
     const long = {
       command,
+      script,
       ms: Math.round(durationMs),
       user,
       client: origin?.name || null,
       address: origin && formatAddress(origin.remote),
     };
     const others = this.kept.filter(
-      (one) => one.long.command !== command || one.long.user !== user,
+      (one) => one.long.command !== command || one.long.script !== script || one.long.user !== user,
     );
     this.kept = [{ atMs: this.clock.now(), long }, ...others].slice(0, KEPT_MAX);
+    const longestMs = Math.max(long.ms, this.latest?.longestMs ?? 0);
+    this.latest = { wallMs: this.clock.wallMs(), ms: long.ms, longestMs };
     this.log({
       level: 'warn',
       event: 'slow-command',

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes/bytes.ts';
+import { sha1Hex } from '../../base/bytes/sha1.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import { DEFAULT_NAME } from '../../kv/access/user.ts';
@@ -90,7 +91,13 @@ export class SlowLog {
     const origin = request?.connection.origin ?? null;
     if (durationMs >= LONG_COMMAND_MS) {
       const user = userOf(record, ENTRY_HEADER_BYTES)?.name ?? DEFAULT_NAME;
-      this.longCommands.add(request?.sentAs()?.name ?? null, durationMs, user, origin);
+      this.longCommands.add(
+        request?.sentAs()?.name ?? null,
+        scriptOf(command),
+        durationMs,
+        user,
+        origin,
+      );
     }
     if (durationMs < this.thresholdMs) return;
     const key = firstKeyOf(command);
@@ -121,6 +128,20 @@ export class SlowLog {
       ? 0
       : Math.min(this.thresholdMs, LONG_COMMAND_MS);
   }
+}
+
+/** The SHA-1 of a script names it without the values that its source may have. */
+function scriptOf(command: Command): string | null {
+  if (command.kind === 'eval') return sha1Hex(command.script);
+  if (command.kind === 'evalsha')
+    return /^[\da-f]{40}$/i.exec(byteString(command.script))?.[0] ?? null;
+  if (command.kind !== 'transaction') return null;
+  for (const operation of command.operations) {
+    const inner = commandIn(operation);
+    const script = inner && scriptOf(inner as Command);
+    if (script !== null) return script;
+  }
+  return null;
 }
 
 function firstKeyOf(command: Command): Uint8Array | undefined {

@@ -295,6 +295,8 @@ export class WaitingCommand implements Deferred, Requester, Waiter {
     if (this.isOver) return;
     this.state = 'over';
     this.reply = reply;
+    if (reply === MAY_FIND && this.command.ticket !== null)
+      this.client.activity.sent.expectAttempt();
     this.others.ended(this);
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { byteString } from '../../../src/base/bytes/bytes.ts';
-import { type ClusterLoad, sumOf } from '../../../src/cli/top/cluster-load.ts';
+import { type ClusterLoad, loadOf as loadOfAnswers } from '../../../src/cli/top/cluster-load.ts';
 import { rowsThatFit, short, topJson, topLines } from '../../../src/cli/top/render.ts';
 import type { Load, TopReport } from '../../../src/protocol/top.ts';
 import { FakeIo } from '../fake-io.ts';
@@ -30,8 +30,8 @@ const NODES = [
   { name: 'n3', isLeader: false, error: 'no answer' },
 ];
 const loadOf = (...reports: readonly TopReport[]): ClusterLoad => ({
+  ...loadOfAnswers(reports.map((answer, at) => ({ name: `n${at + 1}`, answer }))),
   nodes: NODES,
-  ...sumOf(reports),
 });
 const utf8 = (text: string) => byteString(new Uint8Array(Buffer.from(text)));
 
@@ -66,6 +66,7 @@ describe('dkvs top', () => {
 
   it('has stable fields in JSON', () => {
     const rates = {
+      count: 100,
       commandsPerSecond: 50,
       msPerSecond: 5,
       timeShare: 1,
@@ -74,7 +75,7 @@ describe('dkvs top', () => {
     };
     assert.deepEqual(JSON.parse(topJson(loadOf(REPORT), 5)), {
       nodes: NODES,
-      total: { connections: 2, ...rates },
+      total: { connections: 2, ...rates, errors: 0, errorsPerSecond: 0 },
       programs: [
         {
           user: 'app',
@@ -87,7 +88,38 @@ describe('dkvs top', () => {
       ],
       commands: [{ name: 'CLIENT LIST', ...rates }],
       keys: [{ database: 3, key: 'cart:7', ...rates }],
+      errors: [],
+      slowCommands: [],
     });
+  });
+
+  it('shows the errors of all members, and a slow script only with its program', () => {
+    const { gateway, host, name, port, user } = PROGRAM;
+    const who = { gateway, host, name, port, user };
+    const errors = [
+      { ...who, command: 'get', code: 'WRONGTYPE', reason: '', count: 2 },
+      { ...who, command: 'json.get', code: 'ERR', reason: 'unknown command', count: 300 },
+    ];
+    const slow = { script: 'a'.repeat(40), ms: 9800, agoMs: 2000, user };
+    const known = { ...slow, command: 'EVALSHA', client: name, address: '10.0.0.7:4711' };
+    const applied = { ...slow, command: null, client: null, address: null };
+    const report = { ...REPORT, errors, errorCount: 302 };
+    const load = loadOf(
+      { ...report, slowCommands: [known] },
+      { ...report, slowCommands: [applied] },
+    );
+    const lines = topLines(terminal(), load, rowsThatFit(load, 24));
+    assert.match(lines[0]!, /, 302 errors\/s, /);
+    assert.deepEqual(lines.slice(-7), [
+      '',
+      'ERR/S  ERROR               COMMAND  USER NAME ADDRESS       GATEWAY',
+      '  300  ERR unknown command JSON.GET app  shop 10.0.0.7:4711 app1:6379',
+      '    2  WRONGTYPE           GET      app  shop 10.0.0.7:4711 app1:6379',
+      '',
+      `EVALSHA with the script ${slow.script} blocked n1 for`,
+      '9800 ms (user app, client shop, at 10.0.0.7:4711), 2 s ago.',
+    ]);
+    assert.equal(JSON.parse(topJson(load, 5)).errors[0].count, 600);
   });
 
   it('fits 80 columns and 24 lines, and keeps the address and both ends of a key', () => {

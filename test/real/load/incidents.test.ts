@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -150,17 +151,55 @@ describe('an operator', () => {
     );
     assert.ok(programs[0]!.timeShare > 0.5);
     const who = `for \\d+ ms \\(user app, client report, at 127.0.0.1:${guilty.stream.localPort}\\)`;
+    const what = `EVAL with the script ${createHash('sha1').update(script).digest('hex')}`;
     const { stderr } = await dkvs(cluster, 'status');
-    assert.match(stderr, new RegExp(`^EVAL blocked n3 ${who}, \\d+ s ago\\.$`, 'm'));
+    assert.match(stderr, new RegExp(`^${what} blocked n3 ${who}, \\d+ s ago\\.$`, 'm'));
     assert.equal(stderr.match(/blocked n[12].*user app/g), null, stderr);
     const logged = cluster.logs.get('n3')!.filter((line) => line.includes('"command":"EVAL"'));
-    assert.match(logged[0]!, new RegExp(`"level":"warn".*EVAL blocked this node ${who}`));
+    assert.match(logged[0]!, new RegExp(`"level":"warn".*${what} blocked this node ${who}`));
     assert.ok(logged.length < slowRuns, `${logged.length} lines for ${slowRuns} commands`);
     assert.doesNotMatch(cluster.log('n3') + stderr, /a-secret-value|sales/);
     assert.match(
       (await dkvs(cluster, 'slowlog get 100')).stdout,
       /^EVAL\nsales\n127.0.0.1:\d+\nreport$/m,
     );
+    isOver = true;
+    await Promise.all(loops);
+    const afterwards = (await dkvs(cluster, 'top --seconds 1')).stdout;
+    assert.match(afterwards, new RegExp(`^${what} blocked n3 ${who}`, 'm'));
+  });
+
+  it('finds the slow command and its key in a transaction', async () => {
+    const guilty = program('report', 0);
+    await guilty.rpush('tags', ...Array.from({ length: 20_000 }, (_, i) => (i * 7919) % 20_000));
+    const misses = Array.from({ length: 12 }, (_, i) => ['get', `miss:${i}`]);
+    await repeat(
+      () => guilty.multi([['sort_ro', 'tags', 'LIMIT', '0', '1'], ...misses]).exec(),
+      100,
+    );
+    const { commands, keys } = await top(cluster, 2);
+    assert.deepEqual([commands[0]!.name, keys[0]!.key], ['SORT_RO', 'tags']);
+    assert.ok(keys[0]!.timeShare > 0.5, `${keys[0]!.timeShare}`);
+  });
+
+  it('finds the program that gets errors, also at a follower', async (t) => {
+    await startInnocents();
+    const guilty = program('legacy', 1);
+    const twenty = (send: () => Promise<unknown>) =>
+      Promise.allSettled(Array.from({ length: 20 }, send));
+    await repeat(() => twenty(() => guilty.flushdb()), 50);
+    const nearby = await cluster.atNode('n1').dial();
+    t.after(() => nearby.destroy());
+    await ask(nearby, 'CONFIG RESETSTAT');
+    await until(
+      async () =>
+        /errors in .* NOPERM .*client legacy/.test((await dkvs(cluster, 'status')).stderr),
+      () => 'the problem',
+    );
+    const { code, command, gateway, name } = (await top(cluster)).errors[0]!;
+    assert.deepEqual([code, command, name, gateway], ['NOPERM', 'FLUSHDB', 'legacy', gatewayAt(1)]);
+    assert.match((await run('dkvs acl log')).stdout, /flushdb.*name=legacy.*config\|resetstat/s);
+    assert.match((await run('dkvs info errorstats')).stdout, /^errorstat_NOPERM:count=\d{3}/m);
   });
 
   it('finds leaked connections, and closes them', async (t) => {
@@ -304,6 +343,7 @@ describe('an operator', () => {
     await program('idle', 1).ping();
     const io = operatorIo(cluster).terminal();
     io.env['NO_COLOR'] = '1';
+    io.stdout.rows = 40;
     const exit = main(['top'], io);
     const screen = () => io.stdout.text.split('\x1b[H').at(-1)!.replaceAll('\x1b[K', '');
     const shows = (text: RegExp) =>
@@ -312,8 +352,14 @@ describe('an operator', () => {
         () => `${text} in:\n${screen()}`,
       );
     await shows(/^n1, n2 and n3 \(leader\).* app +web .*session:\d+/s);
+    cluster.freeze('n1');
+    await shows(
+      /^n2 and n3 \(leader\)[^\n]*\nn1 is not included: it is busy or hangs.* app +web /s,
+    );
+    cluster.thaw('n1');
+    await shows(/^n1, n2 and n3 \(leader\)/);
     cluster.freeze('n3');
-    await shows(/^Waiting for a member .* outdated.* app +web /s);
+    await shows(/\nn3 is not included: it is busy or hangs/);
     await cluster.kill('n3');
     await shows(/^(?=.* app +web )(?=.* app +idle )[^\n]*n[12] \(leader\).*\nn3 is not included/s);
     io.signal('SIGINT');

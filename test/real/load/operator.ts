@@ -5,6 +5,7 @@ import type { Cluster } from '../cluster.ts';
 import { PATIENT } from '../program.ts';
 
 interface Rates {
+  readonly count: number;
   readonly commandsPerSecond: number;
   readonly msPerSecond: number;
   readonly timeShare: number;
@@ -24,6 +25,7 @@ export interface Top {
   })[];
   readonly commands: readonly (Rates & { readonly name: string })[];
   readonly keys: readonly (Rates & { readonly database: number; readonly key: string })[];
+  readonly errors: readonly Readonly<Record<string, string | number | null>>[];
 }
 
 /** The environment of `admin`. */

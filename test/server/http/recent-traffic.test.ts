@@ -5,7 +5,7 @@ import { RecentTraffic } from '../../../src/server/http/recent-traffic.ts';
 
 const latency = { p50Ms: 1, p99Ms: 3 };
 const status = (commands: number, fsyncs: number, fsyncMs: number) =>
-  new NodeStatus({ commands, fsyncs, fsyncMs, latency });
+  new NodeStatus({ commands, errors: commands / 10, fsyncs, fsyncMs, latency });
 
 describe('the traffic of the last second', () => {
   it('is the difference of the counters', () => {
@@ -14,6 +14,7 @@ describe('the traffic of the last second', () => {
     for (let i = 1; i < 50; i++) traffic.add(status(1000 + 40 * i, 10 + i, 5 + 2 * i), 40 * i);
     assert.deepEqual(traffic.add(status(3000, 60, 105), 2000), {
       commandsPerSecond: 1000,
+      errorsPerSecond: 100,
       ...latency,
       fsyncsPerSecond: 25,
       fsyncMs: 2,

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import type { TopReport } from '../../../src/protocol/top.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, World } from '../../replica/world.ts';
+import { examples } from '../permissions/examples.ts';
 
 /** Simulated commands take no time. test/real/load/ has the times. */
 
@@ -62,7 +64,7 @@ describe('TOP', () => {
       [report.programs[0]!.outBytes, report.total.outBytes],
       Array(2).fill(replies.length),
     );
-    assert.equal(report.keys.find(({ key }) => key === 'b')!.outBytes, 20 / 2);
+    assert.equal(report.keys.find(({ key }) => key === 'b')!.outBytes, (20 * 5) / 16);
     assert.equal(leader.machine.lastApplied, lastApplied + 3);
     assert.ok(!JSON.stringify(report).includes('12345'));
   });
@@ -89,13 +91,30 @@ describe('TOP', () => {
       'eval 1',
       'exec 1',
       'multi 1',
+      'rpush 1',
       'select 1',
-      'set 1',
+      'set 2',
     ]);
     assert.deepEqual(keysIn(report), [
       ...['0 declared 1', '0 job:1 1', '0 list 1'],
       ...['2 empty 1', '2 plain 1', '2 t 1', '3 job:1 1'],
     ]);
+  });
+
+  it('counts every replicated command under its own name', { skip: slow }, () => {
+    const { client, leader, top } = start();
+    const program = client(leader);
+    const specs = replicatedCommands.filter(({ name, waiting }) => name in examples && !waiting);
+    for (let from = 0; from < specs.length; from += 50) {
+      const end = top(client(leader), 4000);
+      const names = specs.slice(from, from + 50).map(({ name }) => name);
+      askAll(program, ...names.map((name) => [examples[name]!].flat()[0]!));
+      const counted = end().commands.map(({ name }) => name);
+      assert.deepEqual(
+        names.filter((name) => !counted.includes(name)),
+        [],
+      );
+    }
   });
 
   it('counts connections that last for one command under their user and name', {
@@ -127,7 +146,7 @@ describe('TOP', () => {
     assert.deepEqual(report.keys, []);
   });
 
-  it('counts a command at the node that runs it, and its program where that is connected', {
+  it('counts a command where its program is connected, and its keys where it runs', {
     skip: slow,
   }, () => {
     const { client, leader, top, world } = start('proxy');
@@ -138,7 +157,7 @@ describe('TOP', () => {
     askAll(program, 'SET written 1', 'READS index GET read');
     const [atLeader, atFollower] = ends.map((end) => end()) as [TopReport, TopReport];
     assert.deepEqual([atLeader, atFollower].map(keysIn), [['0 written 1'], ['0 read 1']]);
-    assert.deepEqual([atLeader, atFollower].map(commandsIn), [['set 1'], ['get 1']]);
+    assert.deepEqual([atLeader, atFollower].map(commandsIn), [['set 0'], ['get 1', 'set 1']]);
     assert.deepEqual(programsIn(atFollower), ['default shop 1 2']);
     assert.match(programsIn(atLeader).join(), /^ \(dkvs-follower-n\d\) 1 \d+$/);
     assert.deepEqual([atLeader.isLeader, atFollower.isLeader], [true, false]);

@@ -1,8 +1,11 @@
 /** What a client gets: the command runs, it is refused, or it runs and hides the data of others. */
 export type Verdict = 'yes' | 'filtered' | 'NOPERM' | 'NOAUTH';
 
+/** STATUS names the errors of other clients. */
+const REFUSAL = /(?<!"code":"|above all )\b(NOAUTH|NOPERM)\b/;
+
 export const verdictOf = (reply: string): Verdict =>
-  (/\b(NOAUTH|NOPERM)\b/.exec(reply)?.[0] as Verdict | undefined) ?? 'yes';
+  (REFUSAL.exec(reply)?.[0] as Verdict | undefined) ?? 'yes';
 
 /** One line of the table. */
 export interface Row {

@@ -103,13 +103,13 @@ class HotKeys implements KeptMeasurement {
     const { sample: ratio, slots } = this.options;
     this.all.add(sample);
     if (slots !== null) {
-      const [first] = sample.keyIds;
+      const [first] = sample.keys.keys();
       if (first === undefined || !slots.has(keySlot(bytesOf(keyIn(first))))) return;
     }
     this.selected.add(sample);
     if (ratio > 1 && this.services.random.below(ratio) !== 0) return;
     this.sampled.add(sample);
-    this.keys.add(sample.keyIds, sample);
+    this.keys.add(sample.keys, sample.isRepeat);
   }
 
   replyFor(permissions: Permissions | null): Reply {

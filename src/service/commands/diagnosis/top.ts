@@ -2,6 +2,8 @@ import { loopStep } from '../../../base/long-loops.ts';
 import { parseDigits } from '../../../base/numbers/digits.ts';
 import { bulk, error } from '../../../base/replies/reply.ts';
 import {
+  type ErrorRow,
+  errorId,
   type Load,
   leadingRows,
   type Program,
@@ -27,7 +29,7 @@ const tooMany = error(
   `ERR this node already runs ${MEASUREMENTS_MAX} measurements; stop a "dkvs top" or HOTKEYS`,
 );
 
-type Parts = 'clock' | 'connections' | 'gateways' | 'measurements';
+type Parts = 'clock' | 'connections' | 'gateways' | 'measurements' | 'slowLog';
 
 /** `TOP milliseconds`. The measurement is the wait for the reply, so it ends with the connection. */
 export const top: ConnectionHandler<Parts, ListedClient> = (caller, services, args) => {
@@ -49,28 +51,32 @@ class ProgramTally extends Tally {
   busiest = -1;
 }
 
-/** The counters of a connection that earlier rows have, or that precede the measurement. */
+class ErrorTally extends Tally {
+  first: ErrorRow | null = null;
+}
+
+/** What a connection has done during the measurement, unless an earlier row has it. */
 interface Account {
-  readonly commands: number;
+  /** Its counters of bytes before that. */
   readonly inBytes: number;
   readonly outBytes: number;
-  /** The time of its commands since then; null if none has run. */
+  commands: number;
+  /** The time of its commands; null if none has run. */
   ms: number | null;
 }
 
-const UNUSED: Readonly<Account> = { commands: 0, inBytes: 0, outBytes: 0, ms: null };
+const UNUSED: Readonly<Account> = { inBytes: 0, outBytes: 0, commands: 0, ms: null };
 
 const accountOf = ({ activity, output }: MeasuredClient): Account => ({
-  commands: activity.commands,
+  ...UNUSED,
   inBytes: activity.inputBytes,
   outBytes: output.sentBytes,
-  ms: null,
 });
 
 /**
- * The three tables of one TOP. A connection joins its program only when it closes, or at the end. By then
- * it has a user and a name, even if it was opened for one command. Its commands and bytes come from the
- * counters of CLIENT LIST, so they include forwarded commands and the messages to subscribers.
+ * The tables of one TOP. A connection joins its program only when it closes, or at the end. By then it
+ * has a user and a name, even if it was opened for one command. Its bytes come from the counters of
+ * CLIENT LIST, so they include the messages to subscribers.
  */
 class TopMeasurement implements Measurement {
   readonly startedMs: number;
@@ -80,6 +86,8 @@ class TopMeasurement implements Measurement {
   private readonly programs = new Ranking(() => new ProgramTally());
   private readonly commands = new Ranking((name) => Object.assign(new Tally(), { name }));
   private readonly keys = new KeyLoads();
+  private readonly errors = new Ranking(() => new ErrorTally());
+  private errorCount = 0;
   /** Only open connections have one. */
   private readonly accounts = new Map<MeasuredClient, Account>();
 
@@ -91,16 +99,46 @@ class TopMeasurement implements Measurement {
     services.measurements.begin(this);
   }
 
+  received(client: MeasuredClient, name: string): void {
+    if (client === this.caller) return;
+    this.total.commands++;
+    this.commands.rowOf(name).commands++;
+    this.charge(client, 1, null);
+  }
+
+  reported(program: Program, name: string, commands: number): void {
+    this.total.commands += commands;
+    this.commands.rowOf(name).commands += commands;
+    const row = this.programs.rowOf(programId(program));
+    row.commands += commands;
+    row.program ??= program;
+  }
+
   add(sample: Sample): void {
-    const { client, keyIds, ms, name } = sample;
+    const { client, isRepeat, keys, ms, name } = sample;
     if (client === this.caller) return;
     this.total.add(sample);
-    this.commands.rowOf(name).add(sample);
-    this.keys.add(keyIds, sample);
-    const account = this.accounts.get(client);
-    if (account !== undefined) account.ms = (account.ms ?? 0) + ms;
-    else if (client.socket.isClosed) this.settle(client, { ...accountOf(client), ms }, 0);
-    else this.accounts.set(client, { ...UNUSED, ms });
+    if (name !== null) this.commands.rowOf(name).add(sample);
+    this.keys.add(keys, isRepeat);
+    this.charge(client, 0, ms);
+  }
+
+  failed(errors: ErrorRow): void {
+    const row = this.errors.rowOf(errorId(errors));
+    row.first ??= errors;
+    row.commands += errors.count;
+    this.errorCount += errors.count;
+  }
+
+  private charge(client: MeasuredClient, commands: number, ms: number | null): void {
+    const known = this.accounts.get(client);
+    const { isClosed } = client.socket;
+    const account = known ?? (isClosed ? accountOf(client) : { ...UNUSED });
+    account.commands += commands;
+    if (ms !== null) account.ms = (account.ms ?? 0) + ms;
+    if (known !== undefined) return;
+    if (isClosed) this.settle(client, account, 0);
+    else this.accounts.set(client, account);
   }
 
   closed(client: MeasuredClient): void {
@@ -115,7 +153,7 @@ class TopMeasurement implements Measurement {
     const now = accountOf(client);
     const load: Load = {
       connections,
-      commands: now.commands - account.commands,
+      commands: account.commands,
       ms: account.ms ?? 0,
       inBytes: now.inBytes - account.inBytes,
       outBytes: now.outBytes - account.outBytes,
@@ -134,7 +172,7 @@ class TopMeasurement implements Measurement {
   }
 
   finish(): TopReport {
-    const { clock, connections, view } = this.services;
+    const { clock, connections, slowLog, view } = this.services;
     const durationMs = clock.now() - this.startedMs;
     this.stop();
     for (const client of connections) {
@@ -150,6 +188,12 @@ class TopMeasurement implements Measurement {
       ),
       commands: leadingRows(this.commands.rows, TOP_ROWS_MAX),
       keys: leadingRows(this.keys.visibleTo(this.caller.permissions), TOP_ROWS_MAX),
+      errors: leadingRows(this.errors.rows, TOP_ROWS_MAX).map(({ commands, first }) => ({
+        ...first!,
+        count: commands,
+      })),
+      errorCount: this.errorCount,
+      slowCommands: slowLog.longCommands.recent,
     };
   }
 }

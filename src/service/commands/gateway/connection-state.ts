@@ -36,6 +36,12 @@ function formatProfile({ settings, rejectedModes }: ConnectedClient): string {
   return `${database} ${flags} ${reads ?? ''} ${name} ${libraryName} ${libraryVersion}`;
 }
 
+/** The names of a client and of its library, from the profile that its gateway keeps. */
+export function namesInProfile(profile: string): Pick<ClientSettings, 'name' | 'libraryName'> {
+  const [, , , name = '', libraryName = ''] = profile.split(' ');
+  return { name, libraryName };
+}
+
 /** Any client can send a state, so it is checked. The gateway itself queues an open transaction again. */
 export function resume(client: ConnectedClient, services: Services, state: ConnectionState): Reply {
   const words = state.profile.split(' ');

@@ -15,6 +15,7 @@ import {
   formatState,
   GATEWAY_CLIENT_ID_MIN,
   type NewCommand,
+  type NodeReport,
   parseAge,
   parseState,
   RECENT,
@@ -37,6 +38,7 @@ import { AwaitedReply } from '../../requests/awaited-reply.ts';
 import { once } from '../transactions/once.ts';
 import { resume, stateOf } from './connection-state.ts';
 import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
+import { again, answered, buffers, mayReport } from './reports.ts';
 import {
   awaitConfirmation,
   awaitMessages,
@@ -48,7 +50,15 @@ import {
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  RequestParts | 'gateways' | 'isolation' | 'random' | 'runId' | 'subscriptions' | 'waiting',
+  | RequestParts
+  | 'errors'
+  | 'measurements'
+  | 'gateways'
+  | 'isolation'
+  | 'random'
+  | 'runId'
+  | 'subscriptions'
+  | 'waiting',
   ListedClient & RequestingClient
 >;
 
@@ -73,7 +83,10 @@ const probe: Handler = (client, services, args) => {
   const said = parseIntroduction(args);
   if (args.length === 0 || (said !== null && isTooOld(said))) return TOO_OLD;
   if (said !== null) services.gateways.probed(client.remote, said, services.now());
-  return simple(JSON.stringify(reportOf(services, client.probed())));
+  const report = reportOf(services, client.probed());
+  return simple(
+    JSON.stringify({ ...report, takesReports: mayReport(client) } satisfies NodeReport),
+  );
 };
 
 const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => {
@@ -179,6 +192,9 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map(
     OUTCOME: outcome,
     REJECT: reject,
     CLASSIFY: classify,
+    AGAIN: again,
+    ANSWERED: answered,
+    BUFFERS: buffers,
   }),
 );
 

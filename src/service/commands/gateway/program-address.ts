@@ -1,13 +1,20 @@
 import { type Address, formatAddress } from '../../../platform/network.ts';
 import { UNIX_HOST } from '../../../protocol/gateway-introduction.ts';
 import type { Program } from '../../../protocol/top.ts';
+import type { GatewayLink } from '../../gateway/gateway-link.ts';
 import type { Gateways } from '../../gateway/gateways.ts';
 import type { MeasuredClient } from '../../load/measured-client.ts';
 
 // The address under which CLIENT and SLOWLOG know a client. For a gateway's client it is that of the
 // program. A node can't verify it, so throttles and limits use `remote`.
 
-type Addressed = Pick<MeasuredClient, 'gateway' | 'identity' | 'remote'>;
+interface Addressed extends Pick<MeasuredClient, 'identity' | 'remote'> {
+  readonly gateway: Pick<GatewayLink, 'clientId' | 'program'> | null;
+}
+
+interface Named extends Addressed, Pick<MeasuredClient, 'isInternal'> {
+  readonly settings: Pick<MeasuredClient['settings'], 'name' | 'libraryName'>;
+}
 
 const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 
@@ -38,7 +45,7 @@ export const hasAddress = (caller: Addressed, client: Addressed, address: string
   address === addressShownTo(caller, client) || address === formatAddress(addressOf(client));
 
 /** The program to which a connection belongs. */
-export function programOf(client: MeasuredClient, gateways: Pick<Gateways, 'nameAt'>): Program {
+export function programOf(client: Named, gateways: Pick<Gateways, 'nameAt'>): Program {
   const { gateway, identity, settings, remote } = client;
   const { host, port } = addressOf(client);
   return {

@@ -89,7 +89,10 @@ function waitWithoutTaking(
   if (spec.where === 'connection' || !isBlockingPop(spec, command)) return onlyPops;
   if (connection.capabilities.nowait) return MAY_FIND;
   if (connection.dispatcher.hold(args)) return null;
-  if (isGatewayCommandLink(connection)) connection.activity.accepted(spec);
+  if (isGatewayCommandLink(connection)) {
+    connection.activity.accepted(spec);
+    connection.activity.continued();
+  }
   return services.waiting.begin(connection, services, spec, command, false, false);
 }
 
