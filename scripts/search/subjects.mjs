@@ -29,6 +29,7 @@ export const COMMANDS = [
   row('kv/memory/key-order', 150),
   row('kv/replicas', 40),
   row('kv/scripts/script-fuzz'),
+  row('lua/estimates', 4),
   row('interchange/round-trip', 3),
   row('service/permissions/hidden-names', 1, 'for a user with'),
   row('gateway/generated/fuzz', 24),

@@ -214,6 +214,11 @@ export class CommandContext {
     this.writer.setString(key, value, NO_EXPIRY);
   }
 
+  /** Like `set`, for a string that no client has sent. A long one is hashed later. */
+  setComputed(key: Uint8Array, value: Uint8Array): void {
+    this.writer.setString(key, value, NO_EXPIRY, true);
+  }
+
   /** Sets a key to a string, and keeps the key's TTL. */
   setKeepingTtl(key: Uint8Array, value: Uint8Array): void {
     const expiresAtMs = this.expiryOf(key) ?? NO_EXPIRY;

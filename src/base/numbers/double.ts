@@ -13,6 +13,11 @@ export function formatDouble(value: number): string {
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   if (Number.isSafeInteger(value)) return String(value);
   if (Number.isInteger(value) && Math.abs(value) < INTEGER_MAX) return String(BigInt(value));
+  const text = String(value);
+  const size = Math.abs(value);
+  // The usual fractions, which `place` would write in the same way.
+  if (size >= 0.001 && size < 1e15 && (size < 10_000 || text.length - text.indexOf('.') <= 7))
+    return text;
   const [, sign = '', first = '', rest = '', exponentText = '0'] =
     /^(-?)(\d)(?:\.(\d+))?e([+-]\d+)$/.exec(value.toExponential()) ?? [];
   return sign + place(first + rest, Number(exponentText));

@@ -52,8 +52,14 @@ export class ReusedKeyChange {
     return this;
   }
 
-  ofString(key: Uint8Array, value: Uint8Array, expiresAtMs: number): KeyChange {
+  ofString(
+    key: Uint8Array,
+    value: Uint8Array,
+    expiresAtMs: number,
+    isHashedLater = false,
+  ): KeyChange {
     this.ofKey(SET, key, expiresAtMs);
+    this.isHashedLater = isHashedLater;
     this.valueBytes = value;
     return this;
   }

@@ -44,14 +44,14 @@ export class KeyWriter {
     this.events = new EventPublisher(state, entry, observers.publications);
   }
 
-  setString(key: Uint8Array, value: Uint8Array, expiresAtMs: number): void {
+  setString(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isHashedLater = false): void {
     const { entry } = this;
     if (entry.keyspace.hasDue) this.removeIfDue(key);
     if (entry.undoesNewKey && !entry.keyspace.hasWithoutCost(key)) {
       // A full node may have no memory for copies of the value. Scripts must count the same work for it.
       this.change(this.next.ofString(key, EMPTY_BYTES, expiresAtMs));
       this.state.work.measureStored(value.length, value.length, 0);
-    } else this.change(this.next.ofString(key, value, expiresAtMs));
+    } else this.change(this.next.ofString(key, value, expiresAtMs, isHashedLater));
   }
 
   editString(key: Uint8Array, edit: ValueEdit, expiresAtMs: number): void {

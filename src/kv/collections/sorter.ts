@@ -46,6 +46,11 @@ export class Sorter {
     this.countMax = countMax;
   }
 
+  /** New elements that sort after this one are ignored; null while all are collected. */
+  get threshold(): Element | null {
+    return this.worst;
+  }
+
   add(key: Uint8Array, value: Uint8Array = EMPTY_BYTES): void {
     const at = this.begin(key.length, value.length);
     const { bytes } = this.batch;

@@ -1,4 +1,11 @@
-import { distanceMeters, EARTH_METERS, meridianMeters, RADIANS_PER_DEGREE } from './distance.ts';
+import {
+  distanceMeters,
+  EARTH_METERS,
+  isClearlyBelow,
+  meridianMeters,
+  RADIANS_PER_DEGREE,
+  roughMeters,
+} from './distance.ts';
 import { type Bounds, boundsOf, type Cell, cellOf, type Point, SCORE_DEPTH } from './geohash.ts';
 import { cosine } from './trigonometry.ts';
 
@@ -18,16 +25,15 @@ export interface Area {
   readonly northMeters: number;
 }
 
-/** The distance of a point from the centre, in meters; null if it is outside the area. */
-export function metersWithin(area: Area, point: Point): number | null {
-  const { centre, eastMeters, northMeters } = area;
-  if (!area.isBox) {
-    const meters = distanceMeters(centre, point);
-    return meters > eastMeters ? null : meters;
-  }
-  if (meridianMeters(point.latitude, centre.latitude) > northMeters) return null;
-  const onMeridian = { longitude: centre.longitude, latitude: point.latitude };
-  return distanceMeters(point, onMeridian) > eastMeters ? null : distanceMeters(centre, point);
+/** Whether a point is in the area. Only a point near the edge needs its exact distance. */
+export function isWithin({ centre, isBox, eastMeters, northMeters }: Area, point: Point): boolean {
+  const north = meridianMeters(point.latitude, centre.latitude);
+  if (isBox ? north > northMeters : isClearlyBelow(northMeters, north)) return false;
+  const from = isBox ? point : centre;
+  const to = isBox ? { longitude: centre.longitude, latitude: point.latitude } : point;
+  const rough = roughMeters(from, to);
+  if (isClearlyBelow(eastMeters, rough)) return false;
+  return isClearlyBelow(rough, eastMeters) || !(distanceMeters(from, to) > eastMeters);
 }
 
 /** Half the equator in the Mercator projection. */

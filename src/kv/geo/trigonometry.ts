@@ -1,15 +1,10 @@
+import { productError, sum, times, type Wide } from '../../base/numbers/wide.ts';
+
 /*
  * Sine, cosine and arcsine with the same result on every node. JavaScript leaves the precision of its own
  * functions to the engine, but defines +, -, ×, / and the square root exactly. These functions use only
  * those, and carry about 64 bits in a sum of two numbers, so nearly every result is the nearest number.
- * (The bigints of lua/numbers/elementary.ts would be too slow for a search among many places.)
  */
-
-/** A number with extra precision, as a sum of two doubles: `high` is the nearest one, `low` the rest. */
-interface Wide {
-  readonly high: number;
-  readonly low: number;
-}
 
 /** π/2 as a sum of three numbers. */
 const HALF_PI = Math.PI / 2;
@@ -17,27 +12,6 @@ const HALF_PI_LOW = 6.123233995736766e-17;
 const HALF_PI_LOWEST = -1.4973849048591698e-33;
 /** The largest supported angle. Reducing a larger one by multiples of π/2 would lose precision. */
 const ANGLE_MAX = 1e9;
-/** 2^27 + 1, which splits a double into two halves (Veltkamp). */
-const SPLITTER = 134_217_729;
-
-/** Adds two doubles without a rounding error (Knuth's TwoSum). */
-function sum(a: number, b: number): Wide {
-  const high = a + b;
-  const ofB = high - a;
-  return { high, low: a - (high - ofB) + (b - ofB) };
-}
-
-/** The difference between the exact product and `a * b` (Dekker). */
-function productError(a: number, b: number): number {
-  const aHigh = SPLITTER * a - (SPLITTER * a - a);
-  const bHigh = SPLITTER * b - (SPLITTER * b - b);
-  const aLow = a - aHigh;
-  const bLow = b - bHigh;
-  return aHigh * bHigh - a * b + aHigh * bLow + aLow * bHigh + aLow * bLow;
-}
-
-const times = (a: Wide, b: Wide): Wide =>
-  sum(a.high * b.high, productError(a.high, b.high) + a.high * b.low + a.low * b.high);
 
 /** Computes 1 - a / divisor with extra precision. */
 function oneMinusQuotient(a: Wide, divisor: number): Wide {

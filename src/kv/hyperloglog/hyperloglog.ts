@@ -1,7 +1,16 @@
 import { byteString, bytesOf, concatBytes } from '../../base/bytes/bytes.ts';
 import { INT64_MAX, type Int64, readInt64 } from '../../base/numbers/int64.ts';
+import { passingBytes } from '../memory/spare-buffers.ts';
+import type { ValueEdit } from '../memory/value-edit.ts';
 import type { Work } from '../work.ts';
-import { DENSE_BYTES, fillDense, mergeDense, rankInDense, setDense } from './dense.ts';
+import {
+  bytesOfRegister,
+  DENSE_BYTES,
+  fillDense,
+  mergeDense,
+  rankInDense,
+  setDense,
+} from './dense.ts';
 import { estimate, newHistogram, REGISTERS } from './registers.ts';
 import { EMPTY_RUNS, SparseRegisters } from './sparse.ts';
 
@@ -24,16 +33,28 @@ const OUT_OF_DATE = 0x80;
 
 /** A longer sparse value becomes dense: the default of Redis's `hll-sparse-max-bytes`. */
 const SPARSE_BYTES_MAX = 3000;
+/** More raised registers are stored with the whole value. */
+const PATCHES_MAX = 16;
 /** The work (kv/work.ts) of one pass over all registers. */
 export const PASS_UNITS = 32;
 
 /** Creates an array with one byte per register, the form in which HyperLogLogs are merged and counted. */
 export const newRanks = (): Uint8Array => new Uint8Array(REGISTERS);
 
+const tallies = new Int32Array(4 * newHistogram().length);
+
 /** The estimated number of different elements. It takes one pass. */
 export function countOf(ranks: Uint8Array): Int64 {
+  // Neighbours often have the same rank. With a tally for each of four, no addition waits for the last.
+  tallies.fill(0);
+  for (let i = 0; i < REGISTERS; i += 4) {
+    tallies[4 * ranks[i]!]!++;
+    tallies[4 * ranks[i + 1]! + 1]!++;
+    tallies[4 * ranks[i + 2]! + 2]!++;
+    tallies[4 * ranks[i + 3]! + 3]!++;
+  }
   const histogram = newHistogram();
-  for (let i = 0; i < REGISTERS; i++) histogram[ranks[i]!]!++;
+  for (let i = 0; i < tallies.length; i++) histogram[i >> 2]! += tallies[i]!;
   const count = estimate(histogram);
   if (Number.isSafeInteger(count)) return count;
   return count < Number(INT64_MAX) ? BigInt(count) : INT64_MAX;
@@ -47,12 +68,14 @@ const EMPTY = concatBytes([
 ]);
 
 /** A HyperLogLog that is read from stored bytes, and is valid as long as they are. Its changes are made
- *  in a copy, and count only if `changedBytes` are stored. */
+ *  in a copy, and count only if its `edit` is stored. Only one may be changed at a time. */
 export class HyperLogLog {
   private readonly stored: Uint8Array;
   private readonly header: Uint8Array;
   /** The registers, as a plain array in the dense form or as runs in the sparse form. */
   private registers: Uint8Array | SparseRegisters;
+  /** The few registers in which a dense value differs from the stored one; null if all may differ. */
+  private raised: number[] | null;
   private readonly work: Work;
 
   private constructor(stored: Uint8Array, work: Work) {
@@ -60,6 +83,7 @@ export class HyperLogLog {
     this.stored = stored;
     this.header = stored.slice(0, HEADER_BYTES);
     this.work = work;
+    this.raised = stored[FORM_AT] === DENSE ? [] : null;
     this.registers =
       stored[FORM_AT] === DENSE
         ? registers
@@ -97,11 +121,19 @@ export class HyperLogLog {
     return header[HEADER_BYTES - 1]! >= OUT_OF_DATE ? null : readInt64(header, CACHE_AT);
   }
 
-  /** The value to store after a change. */
-  changedBytes(): Uint8Array {
-    const { header, registers } = this;
+  /** The edit that stores the changes. */
+  edit(): ValueEdit {
+    const { header, raised, registers } = this;
     header[HEADER_BYTES - 1]! |= OUT_OF_DATE;
-    return concatBytes([header, registers instanceof Uint8Array ? registers : registers.bytes]);
+    const bytes = registers instanceof Uint8Array ? registers : registers.bytes;
+    const length = HEADER_BYTES + bytes.length;
+    if (raised === null)
+      return { length, patches: [{ offset: 0, bytes: concatBytes([header, bytes]) }] };
+    const patches = raised.map((register) => {
+      const [from, to] = bytesOfRegister(register);
+      return { offset: HEADER_BYTES + from, bytes: bytes.slice(from, to) };
+    });
+    return { length, patches: [{ offset: 0, bytes: header }, ...patches] };
   }
 
   /** Sets a register to `rank`, unless it is already as high. */
@@ -109,8 +141,11 @@ export class HyperLogLog {
     const { registers } = this;
     if (registers instanceof Uint8Array) {
       if (rankInDense(registers, register) >= rank) return 'unchanged';
-      this.registers = registers.buffer === this.stored.buffer ? registers.slice() : registers;
-      setDense(this.registers, register, rank);
+      const own = this.raised?.length === 0 ? passingBytes(DENSE_BYTES) : registers;
+      if (own !== registers) own.set(registers);
+      this.registers = own;
+      if (this.raised !== null && this.raised.push(register) > PATCHES_MAX) this.raised = null;
+      setDense(own, register, rank);
       return 'raised';
     }
     const outcome = registers.raise(register, rank);
@@ -152,6 +187,7 @@ export class HyperLogLog {
   becomeDense(ranks: Uint8Array): void {
     this.work.measure(PASS_UNITS);
     this.header[FORM_AT] = DENSE;
+    this.raised = null;
     this.registers = new Uint8Array(DENSE_BYTES);
     fillDense(this.registers, ranks);
   }

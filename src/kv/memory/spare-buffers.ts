@@ -33,3 +33,12 @@ export class SpareBuffers {
       this.bytes -= buffers.shift()!.byteLength;
   }
 }
+
+let shared = new Uint8Array(0);
+
+/** Returns bytes with any content that are valid until the next call, without allocating for each. */
+export function passingBytes(length: number): Uint8Array {
+  if (length > SPARE_BYTES_MAX) return new Uint8Array(length);
+  if (length > shared.length) shared = new Uint8Array(Math.min(2 * length, SPARE_BYTES_MAX));
+  return shared.subarray(0, length);
+}

@@ -26,6 +26,7 @@ const LOADED = 1;
 
 /** A script that came from EVAL. */
 interface Evaluated {
+  readonly sha: string;
   readonly source: string;
   /** The script with the lowest number is evicted first. Snapshots preserve that order. */
   lastUse: number;
@@ -84,7 +85,7 @@ export class ScriptCache {
   evaluate(sha: string, source: string): void {
     if (this.loaded.has(sha) || this.evaluated.has(sha)) return;
     this.beforeChange(() => this.evaluated.delete(sha));
-    this.evaluated.set(sha, { source, lastUse: ++this.uses });
+    this.evaluated.set(sha, { sha, source, lastUse: ++this.uses });
     this.evaluatedBytes += source.length;
     this.digest = (this.digest + shareOf(sha, 0)) | 0;
     const { countMax, bytesMax } = this.limits;
@@ -104,12 +105,10 @@ export class ScriptCache {
   }
 
   private evict(): void {
-    let oldest = '';
-    let oldestUse = Number.POSITIVE_INFINITY;
-    this.evaluated.forEach(({ lastUse }, sha) => {
-      if (lastUse < oldestUse) [oldest, oldestUse] = [sha, lastUse];
-    });
-    this.forget(oldest);
+    let oldest: Evaluated | null = null;
+    for (const script of this.evaluated.values())
+      if (oldest === null || script.lastUse < oldest.lastUse) oldest = script;
+    this.forget(oldest!.sha);
   }
 
   private inOrderOfEviction(): [sha: string, source: string][] {
@@ -138,6 +137,7 @@ export class ScriptCache {
 
   /** Saves all fields for a rollback. @param inverse takes back the change within a map */
   private beforeChange(inverse: () => void): void {
+    if (!this.inverses.areNeeded) return;
     this.inverses.add(fieldsOf(this).rollBack);
     this.inverses.add(inverse);
   }
@@ -184,6 +184,6 @@ export class ScriptCache {
 }
 
 function shareOf(sha: string, flags: number): number {
-  const bytes = Uint8Array.from(sha, (char) => char.charCodeAt(0));
+  const bytes = bytesOf(sha);
   return mix(murmur3(bytes, 0, bytes.length, SHA_CHARS), flags);
 }

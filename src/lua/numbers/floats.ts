@@ -9,8 +9,11 @@ const MANTISSA_MASK = 2n ** MANTISSA_BITS - 1n;
 const EXPONENT_MASK = 0x7ffn;
 const EXPONENT_BIAS = 1075;
 
+const scratch = new DataView(new ArrayBuffer(8));
+
 export function partsOf(value: number): FloatParts {
-  const bits = new BigUint64Array(Float64Array.of(value).buffer)[0]!;
+  scratch.setFloat64(0, value);
+  const bits = scratch.getBigUint64(0);
   const biased = (bits >> MANTISSA_BITS) & EXPONENT_MASK;
   const fraction = bits & MANTISSA_MASK;
   if (biased === 0n) return { mantissa: fraction, exponent: 1 - EXPONENT_BIAS };
@@ -29,6 +32,13 @@ export function floatOf(mantissa: bigint, exponent: number): number {
 export function powerOfTwo(exponent: number): number {
   if (exponent < -1022) return 0;
   if (exponent > 1023) return Number.POSITIVE_INFINITY;
-  const bits = BigInt(exponent + 1023) << MANTISSA_BITS;
-  return new Float64Array(BigUint64Array.of(bits).buffer)[0]!;
+  scratch.setUint32(0, (exponent + 1023) << 20);
+  scratch.setUint32(4, 0);
+  return scratch.getFloat64(0);
+}
+
+/** The exponent of the highest power of two that isn't above a positive number; -1023 for a subnormal. */
+export function exponentOf(value: number): number {
+  scratch.setFloat64(0, value);
+  return (scratch.getUint32(0) >>> 20) - 1023;
 }

@@ -5,8 +5,8 @@ import { isAlphanumeric, isDigit, isNamePart, isSpace } from '../text/characters
 import { flatCopy } from '../text/flat-copy.ts';
 import { KEYWORDS, type Token } from './tokens.ts';
 
-/** Longer symbols come first, so that `...` isn't read as `..` and `.`. */
-const SYMBOLS = ['...', '..', '==', '~=', '<=', '>=', ...'+-*/%^#<>=(){}[];:,.'];
+/** The symbols that end with `=`, by their first character. */
+const COMPARISONS = new Map(['==', '~=', '<=', '>='].map((symbol) => [symbol[0]!, symbol]));
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\x07',
   b: '\b',
@@ -48,7 +48,7 @@ export class Lexer {
       const level = this.bracketLevel();
       if (level >= 0) return this.longString(level);
     }
-    const symbol = SYMBOLS.find((text) => source.startsWith(text, at)) ?? char;
+    const symbol = symbolAt(source, at);
     this.at += symbol.length;
     return this.token(symbol, symbol);
   }
@@ -69,7 +69,7 @@ export class Lexer {
     const { source } = this;
     while (this.at < source.length) {
       if (isSpace(source.charCodeAt(this.at))) this.skipSpace();
-      else if (source.startsWith('--', this.at)) this.skipComment();
+      else if (source[this.at] === '-' && source[this.at + 1] === '-') this.skipComment();
       else return;
     }
   }
@@ -189,6 +189,14 @@ export class Lexer {
     this.at = end + close.length;
     return text.startsWith('\n') ? text.slice(1) : text;
   }
+}
+
+/** The longest symbol at a position. Any other character counts as one too, which the parser refuses. */
+function symbolAt(source: string, at: number): string {
+  const char = source[at]!;
+  const next = source[at + 1];
+  if (char === '.' && next === '.') return source[at + 2] === '.' ? '...' : '..';
+  return (next === '=' ? COMPARISONS.get(char) : undefined) ?? char;
 }
 
 const linesIn = (text: string): number => text.match(/\r\n|\n\r|\n|\r/g)?.length ?? 0;

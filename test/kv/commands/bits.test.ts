@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { byteString, bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import { runEnd } from '../../../src/kv/commands/strings/bit-scans.ts';
 import { bitAt } from '../../../src/kv/commands/strings/bits.ts';
 import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
@@ -96,6 +97,8 @@ test('BITOP, BITCOUNT and BITPOS agree with single bits for values of any length
     [5, 4096, 4101],
     [0, 9, 0],
     [4099, 4099, 4098],
+    [16_389, 16_383, 32_773],
+    [16_400, 16_390, 16_384],
   ]) {
     const values = lengths.map((length) => random.bytes(length));
     for (const [i, value] of values.entries()) kv.runWords(['SET', `${i}`, byteString(value)]);
@@ -114,4 +117,13 @@ test('BITOP, BITCOUNT and BITPOS agree with single bits for values of any length
       assert.equal(kv.plain(`BITPOS to 1 ${from} -1 BIT`), bits.indexOf(1, from));
     }
   }
+});
+
+test('a run of equal bytes ends at the right place, at any alignment', () => {
+  for (const byte of [0, 0xff])
+    for (let from = 0; from < 4; from++)
+      for (let end = from; end <= 200; end++) {
+        const bytes = new Uint8Array(210).fill(byte).fill(1, end, end + 1);
+        assert.equal(runEnd(bytes, from, 199, byte), Math.min(end, 199));
+      }
 });

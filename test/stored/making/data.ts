@@ -104,6 +104,12 @@ const DATA: Readonly<Record<number, readonly Request[]>> = {
   ],
   10: ['ACL SETUSER @tenant on nopass ~* +get +select|1'],
   12: [`SET @lease holder NX EX ${CENTURY_SECONDS} LEASE`],
+  16: [
+    'SETRANGE @edited 20000 end',
+    'APPEND @edited more',
+    'COPY @edited @recalled',
+    'DEL @recalled',
+  ],
 };
 
 /** The settings of a cluster: the feature level that brought each, and two values. */

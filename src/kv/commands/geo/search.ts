@@ -1,15 +1,16 @@
 import type { CommandLimits } from '../../../base/limits.ts';
-import { doubleBytes, readDouble } from '../../../base/numbers/double.ts';
+import { DOUBLE_BYTES, readDouble, writeDouble } from '../../../base/numbers/double.ts';
 import { array, bulk, error, integer, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { Element } from '../../collections/element.ts';
-import { byScore, readScore } from '../../collections/sort-keys.ts';
+import { readScore, SCORE_BYTES, writeByScore } from '../../collections/sort-keys.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { Sorter } from '../../collections/sorter.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
-import { type Area, cellsCovering, metersWithin } from '../../geo/area.ts';
-import { pointOfScore, scoresOf } from '../../geo/geohash.ts';
+import { type Area, cellsCovering, isWithin } from '../../geo/area.ts';
+import { distanceMeters, isClearlyBelow, roughMeters } from '../../geo/distance.ts';
+import { type Point, pointOfScore, scoresOf } from '../../geo/geohash.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { type KeyPositions, ONE_KEY, TWO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
@@ -32,13 +33,32 @@ interface GeoMatch {
   readonly meters: number;
 }
 
+/** A match whose distance is computed only on demand. */
+class FoundPlace implements GeoMatch {
+  readonly entry: Element;
+  readonly rank: number;
+  readonly centre: Point;
+  readonly point: Point;
+
+  constructor(entry: Element, rank: number, centre: Point, point: Point) {
+    this.entry = entry;
+    this.rank = rank;
+    this.centre = centre;
+    this.point = point;
+  }
+
+  get meters(): number {
+    return distanceMeters(this.centre, this.point);
+  }
+}
+
 /** The places in an area, cell by cell, up to `countMax` of them. */
 function* placesIn(
   state: CommandContext,
   set: SortedSet,
   area: Area,
   countMax: number,
-): Iterable<GeoMatch> {
+): Iterable<FoundPlace> {
   let count = 0;
   for (const cell of cellsCovering(area)) {
     const { from, to } = scoresOf(cell);
@@ -46,9 +66,9 @@ function* placesIn(
     let rank = first;
     for (const entry of set.elements(first, set.countBelow(to))) {
       state.work.measure(PLACE_UNITS);
-      const meters = metersWithin(area, pointOfScore(scoreIn(entry)));
-      if (meters !== null) {
-        yield { entry, rank, meters };
+      const point = pointOfScore(scoreIn(entry));
+      if (isWithin(area, point)) {
+        yield new FoundPlace(entry, rank, area.centre, point);
         if (++count === countMax) return;
       }
       rank++;
@@ -60,14 +80,24 @@ function* placesIn(
 function* sorted(
   state: CommandContext,
   set: SortedSet,
-  places: Iterable<GeoMatch>,
+  places: Iterable<FoundPlace>,
   { order, countMax }: Search,
 ): Iterable<GeoMatch> {
   const sign = order === 'desc' ? -1 : 1;
   const sorter = new Sorter(state.treeContext, false, countMax);
   let position = 0;
-  for (const { rank, meters } of places)
-    sorter.add(byScore(sign * meters, doubleBytes(position++)), doubleBytes(rank));
+  const key = new Uint8Array(SCORE_BYTES + DOUBLE_BYTES);
+  const number = new Uint8Array(DOUBLE_BYTES);
+  for (const place of places) {
+    const { threshold } = sorter;
+    const rough = threshold === null ? 0 : sign * roughMeters(place.centre, place.point);
+    // The sorter ignores such a place whatever its exact distance is, and counts the same work.
+    const isIgnored = threshold !== null && isClearlyBelow(scoreIn(threshold), rough);
+    writeDouble(number, 0, position++);
+    writeByScore(key, 0, isIgnored ? rough : sign * place.meters, number, 0, DOUBLE_BYTES);
+    writeDouble(number, 0, place.rank);
+    sorter.add(key, number);
+  }
   for (const { bytes, keyFrom, valueFrom } of sorter.elements(0)) {
     const rank = readDouble(bytes, valueFrom);
     yield { entry: set.at(rank), rank, meters: Math.abs(readScore(bytes, keyFrom)) };
@@ -94,7 +124,8 @@ function resultOf(state: CommandContext, search: Search): Iterable<GeoMatch> | n
 function placesReply(state: CommandContext, places: Iterable<GeoMatch>, search: Search): Reply {
   const { shape, withDistance, withHash, withPoint } = search;
   const list = new ReplyList(state, 'array');
-  for (const { entry, meters } of places) {
+  for (const place of places) {
+    const { entry } = place;
     if (!withDistance && !withHash && !withPoint) {
       list.addName(entry);
       continue;
@@ -102,7 +133,7 @@ function placesReply(state: CommandContext, places: Iterable<GeoMatch>, search: 
     state.work.measure(PLACE_UNITS);
     const hash = Math.trunc(scoreIn(entry));
     const items = [bulk(entry.name)];
-    if (withDistance) items.push(distanceReply(state.rules, meters / shape.unitMeters));
+    if (withDistance) items.push(distanceReply(state.rules, place.meters / shape.unitMeters));
     if (withHash) items.push(integer(Number.isSafeInteger(hash) ? hash : BigInt(hash)));
     if (withPoint) items.push(pointReply(pointOfScore(hash)));
     list.add(array(items));
@@ -118,8 +149,10 @@ function storePlaces(
   { shape, storesDistance }: Search,
 ): Reply {
   const set = new SortedSet(state.treeContext);
-  for (const { entry, meters } of places)
-    set.set(entry.nameBytes, storesDistance ? meters / shape.unitMeters : scoreIn(entry));
+  for (const place of places) {
+    const { entry } = place;
+    set.set(entry.nameBytes, storesDistance ? place.meters / shape.unitMeters : scoreIn(entry));
+  }
   if (set.count === 0) state.delete(destination);
   else state.saveCollection(destination, ValueType.SortedSet, set, false);
   return integer(set.count);

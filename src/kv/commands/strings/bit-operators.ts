@@ -1,91 +1,124 @@
-import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { copyBytes, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import { loopStep } from '../../../base/long-loops.ts';
 import type { Work } from '../../work.ts';
 
-/** A BITOP operator, which combines the first value with all others, bit by bit. */
+/** Values are combined in pieces that fit into the CPU's cache. */
+const PIECE_WORDS = 4096;
+const PIECE_BYTES = 4 * PIECE_WORDS;
+/** The usual steps take this many words in each round, so they may pass the end of a value. */
+const ROUND_WORDS = 4;
+/** How many words are combined for one unit of work. */
+const WORDS_PER_UNIT = 256;
+
+// All calls share these pieces. V8 knows their lengths and addresses, so the loops over them are tight.
+/** The piece of the value that was loaded last. */
+const words = new Int32Array(PIECE_WORDS);
+const piece = new Uint8Array(words.buffer);
+/** The combination of the values so far. */
+const sums = new Int32Array(PIECE_WORDS);
+const sumBytes = new Uint8Array(sums.buffer);
+/** For ONE, the bits that are set in at least two values. */
+const twice = new Int32Array(PIECE_WORDS);
+
+/** Combines the first `count` of `words` into `sums`. */
+type Step = (count: number) => void;
+
+const and: Step = (count) => {
+  for (let i = 0; i < count; i += ROUND_WORDS) {
+    sums[i]! &= words[i]!;
+    sums[i + 1]! &= words[i + 1]!;
+    sums[i + 2]! &= words[i + 2]!;
+    sums[i + 3]! &= words[i + 3]!;
+  }
+};
+const or: Step = (count) => {
+  for (let i = 0; i < count; i += ROUND_WORDS) {
+    sums[i]! |= words[i]!;
+    sums[i + 1]! |= words[i + 1]!;
+    sums[i + 2]! |= words[i + 2]!;
+    sums[i + 3]! |= words[i + 3]!;
+  }
+};
+const xor: Step = (count) => {
+  for (let i = 0; i < count; i += ROUND_WORDS) {
+    sums[i]! ^= words[i]!;
+    sums[i + 1]! ^= words[i + 1]!;
+    sums[i + 2]! ^= words[i + 2]!;
+    sums[i + 3]! ^= words[i + 3]!;
+  }
+};
+const not: Step = (count) => {
+  for (let i = 0; i < count; i++) sums[i] = ~words[i]!;
+};
+const onlyInLoaded: Step = (count) => {
+  for (let i = 0; i < count; i++) sums[i] = words[i]! & ~sums[i]!;
+};
+const onlyInSums: Step = (count) => {
+  for (let i = 0; i < count; i++) sums[i]! &= ~words[i]!;
+};
+const once: Step = (count) => {
+  for (let i = 0; i < count; i++) {
+    twice[i]! |= sums[i]! & words[i]!;
+    sums[i] = (sums[i]! | words[i]!) & ~twice[i]!;
+  }
+};
+
+/** A BITOP operator. It combines all other values, and then the first value with that result. */
 interface Operator {
   readonly word: string;
   readonly keysMin: number;
-  /**
-   * Computes 32 bits of the result from those at the same position in all values.
-   * @param first the bits of the first value
-   * @param any the bits that are set in any of the other values
-   * @param every the bits that are set in all of the other values
-   * @param odd the bits that are set in an odd number of the other values
-   * @param two the bits that are set in at least two of the other values
-   */
-  readonly bits: (first: number, any: number, every: number, odd: number, two: number) => number;
+  readonly others: Step;
+  readonly first: Step;
 }
 
 /** The operators, in the order of their codes in the log. */
 export const OPERATORS: readonly Operator[] = [
-  { word: 'and', keysMin: 1, bits: (first, _any, every) => first & every },
-  { word: 'or', keysMin: 1, bits: (first, any) => first | any },
-  { word: 'xor', keysMin: 1, bits: (first, _any, _every, odd) => first ^ odd },
-  { word: 'not', keysMin: 1, bits: (first) => ~first },
-  { word: 'diff', keysMin: 2, bits: (first, any) => first & ~any },
-  { word: 'diff1', keysMin: 2, bits: (first, any) => any & ~first },
-  { word: 'andor', keysMin: 2, bits: (first, any) => first & any },
-  {
-    word: 'one',
-    keysMin: 1,
-    bits: (first, any, _every, _odd, two) => (first | any) & ~(first & any) & ~two,
-  },
+  { word: 'and', keysMin: 1, others: and, first: and },
+  { word: 'or', keysMin: 1, others: or, first: or },
+  { word: 'xor', keysMin: 1, others: xor, first: xor },
+  { word: 'not', keysMin: 1, others: or, first: not },
+  { word: 'diff', keysMin: 2, others: or, first: onlyInLoaded },
+  { word: 'diff1', keysMin: 2, others: or, first: onlyInSums },
+  { word: 'andor', keysMin: 2, others: or, first: and },
+  { word: 'one', keysMin: 1, others: once, first: once },
 ];
 
-/** Values are combined in pieces that fit into the CPU's cache. */
-const PIECE_WORDS = 1024;
-const PIECE_BYTES = 4 * PIECE_WORDS;
-/** How many words are combined for one unit of work. */
-const WORDS_PER_UNIT = 256;
-
-// All calls share these: a piece of one value, and the arguments of `Operator.bits`.
-const words = new Int32Array(PIECE_WORDS);
-const piece = new Uint8Array(words.buffer);
-const any = new Int32Array(PIECE_WORDS);
-const every = new Int32Array(PIECE_WORDS);
-const odd = new Int32Array(PIECE_WORDS);
-const two = new Int32Array(PIECE_WORDS);
-
-/** Combines values, of which the shorter ones count as padded with zeros. The padding takes no time. */
-export function combine(work: Work, { bits }: Operator, values: readonly Uint8Array[]): Uint8Array {
-  const result = new Uint8Array(values.reduce((max, { length }) => Math.max(max, length), 0));
+/** Combines values, of which the shorter ones count as padded with zeros. The padding takes no time.
+ *  @param result has the length of the longest value, and any content */
+export function combine(
+  work: Work,
+  operator: Operator,
+  values: readonly Uint8Array[],
+  result: Uint8Array,
+): void {
   let others = values.slice(1);
   const shortest = others.reduce((min, { length }) => Math.min(min, length), result.length);
   for (let at = 0; at < result.length; at += PIECE_BYTES) {
     const count = wordsAt(at, result.length);
-    for (const sums of [any, every, odd, two]) sums.fill(0, 0, count);
-    every.fill(-1, 0, wordsAt(at, shortest));
-    others = others.filter(({ length }) => length > at);
-    for (const other of others) accumulate(load(work, other, at, wordsAt(at, other.length)));
-    load(work, values[0] ?? EMPTY_BYTES, at, count);
-    for (let i = 0; i < count; i++)
-      words[i] = bits(words[i]!, any[i]!, every[i]!, odd[i]!, two[i]!);
-    result.set(piece.subarray(0, result.length - at), at);
+    if (at >= shortest) others = others.filter(({ length }) => length > at);
+    if (operator.others === once) twice.fill(0, 0, count);
+    const loaded =
+      others.length === 0
+        ? 0
+        : load(work, others[0]!, at, wordsAt(at, others[0]!.length), sumBytes);
+    sums.fill(operator.others === and && values.length === 1 ? -1 : 0, loaded, count);
+    for (let i = 1; i < others.length; i++)
+      operator.others(load(work, others[i]!, at, wordsAt(at, others[i]!.length), piece));
+    if (operator.others === and) sums.fill(0, wordsAt(at, shortest), count);
+    operator.first(load(work, values[0] ?? EMPTY_BYTES, at, count, piece));
+    copyBytes(sumBytes, 0, Math.min(PIECE_BYTES, result.length - at), result, at);
   }
-  return result;
 }
 
 /** How many words a value of this length has in the piece that starts at `at`. */
 const wordsAt = (at: number, length: number): number =>
   Math.max(0, Math.min(PIECE_WORDS, Math.ceil((length - at) / 4)));
 
-/** Copies a piece of a value to `words`, padded to `count` words. @returns `count` */
-function load(work: Work, value: Uint8Array, at: number, count: number): number {
+/** Copies a piece of a value, and pads it to `count` words and a whole round. @returns `count` */
+function load(work: Work, value: Uint8Array, at: number, count: number, into: Uint8Array): number {
   loopStep();
   work.measureArithmetic(count / WORDS_PER_UNIT);
-  const part = value.subarray(at, at + PIECE_BYTES);
-  piece.set(part);
-  piece.fill(0, part.length, 4 * count);
+  const end = copyBytes(value, at, Math.max(at, Math.min(value.length, at + PIECE_BYTES)), into, 0);
+  if (end < PIECE_BYTES) into.fill(0, end, 4 * (count + ROUND_WORDS));
   return count;
-}
-
-function accumulate(count: number): void {
-  for (let i = 0; i < count; i++) {
-    const word = words[i]!;
-    two[i]! |= any[i]! & word;
-    any[i]! |= word;
-    every[i]! &= word;
-    odd[i]! ^= word;
-  }
 }

@@ -1,10 +1,11 @@
-import { byteString, EMPTY_BYTES, equalBytes, readU32 } from '../../../base/bytes/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import { type ErrorReply, error, integer, limitError } from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { rulesAt } from '../../earlier/levels.ts';
+import { passingBytes } from '../../memory/spare-buffers.ts';
 import type { Rules } from '../../rules.ts';
 import { BYTES_PER_UNIT } from '../../work.ts';
 import { keyError, keysError } from '../checks.ts';
@@ -13,6 +14,7 @@ import { fields } from '../encoding.ts';
 import { notAnInteger, REDIS_STRING_BYTES_MAX, syntaxError, wrongType } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { combine, OPERATORS } from './bit-operators.ts';
+import { onesIn, runEnd } from './bit-scans.ts';
 import { beginEdit, EDIT_COMPLEXITY } from './editing.ts';
 
 /** Commands that use a value as a row of bits. Bit 0 is the highest one of the first byte, and whatever
@@ -200,21 +202,13 @@ function bitsOf(
   return [unit * place(Number(start)), unit * (last + 1)];
 }
 
-/** How many of 32 bits are 1. It adds neighbouring bits, then pairs, then nibbles, and then all bytes. */
-function onesIn(word: number): number {
-  const pairs = word - ((word >>> 1) & 0x55555555);
-  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
-  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
-}
-
 /** How many of the bits [from, to) are 1. */
 function countOnes(bytes: Uint8Array, from: number, to: number): number {
   let count = 0;
   let [start, end] = [from, to];
   while (start < end && start % 8 !== 0) count += bitAt(bytes, start++);
-  while (start < end && (end - start) % 32 !== 0) count += bitAt(bytes, --end);
-  for (let at = start / 8; at < end / 8; at += 4) count += onesIn(readU32(bytes, at) | 0);
-  return count;
+  while (start < end && end % 8 !== 0) count += bitAt(bytes, --end);
+  return start < end ? count + onesIn(bytes, start / 8, end / 8) : count;
 }
 
 export const bitcount = defineCommand({
@@ -243,13 +237,6 @@ export const bitcount = defineCommand({
     return integer(isEmpty ? 0 : countOnes(bytes, from, to));
   },
 });
-
-/** The position of the first of bytes[from, to) that differs from `byte`, or `to`. */
-function runEnd(bytes: Uint8Array, from: number, to: number, byte: number): number {
-  if (bytes[from] !== byte) return from;
-  // A run equals itself, shifted by one.
-  return from + 1 + equalBytes(bytes, from, bytes, from + 1, to - from - 1);
-}
 
 export const bitpos = defineCommand({
   ...bitCommand,
@@ -332,10 +319,11 @@ export const bitop = defineCommand({
     if (bytes > combinedBytesMax && keys.length > 1) return tooLongTogether(combinedBytesMax);
     state.work.surcharge(bytes / BYTES_PER_UNIT);
     const values = keys.map((key) => state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES);
+    const result = passingBytes(lengths.reduce((max, length) => Math.max(max, length), 0));
     // A faulty leader could have written an operator that doesn't exist.
-    const result = combine(state.work, OPERATORS[operator] ?? OPERATORS[0]!, values);
+    combine(state.work, OPERATORS[operator] ?? OPERATORS[0]!, values, result);
     if (result.length === 0) state.delete(destination);
-    else state.set(destination, result);
+    else state.setComputed(destination, result);
     return integer(result.length);
   },
 });

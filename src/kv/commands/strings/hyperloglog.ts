@@ -36,11 +36,6 @@ function load(state: CommandContext, key: Uint8Array): HyperLogLog | ErrorReply 
   return HyperLogLog.parse(value, state.work) ?? notAHyperLogLog;
 }
 
-function store(state: CommandContext, key: Uint8Array, value: HyperLogLog): void {
-  const bytes = value.changedBytes();
-  state.editString(key, { length: bytes.length, patches: [{ offset: 0, bytes }] });
-}
-
 /** Passes the value of each key to `merge`, which returns false if it is corrupt. */
 function mergeAll(
   state: CommandContext,
@@ -89,7 +84,7 @@ export const pfadd = defineCommand({
       if (outcome === 'corrupt') return corrupt;
       hasChanged ||= outcome === 'raised';
     }
-    if (hasChanged) store(state, key, value);
+    if (hasChanged) state.editString(key, value.edit());
     return integer(hasChanged ? 1 : 0);
   },
 });
@@ -147,7 +142,7 @@ export const pfmerge = defineCommand({
     if ('kind' in value) return value;
     if (hasDense) value.becomeDense(ranks);
     else value.raiseAll(ranks);
-    store(state, destination, value);
+    state.editString(destination, value.edit());
     return OK;
   },
 });

@@ -1,4 +1,4 @@
-import { readU32 } from '../../../base/bytes/bytes.ts';
+import { readU32, viewOf } from '../../../base/bytes/bytes.ts';
 
 /**
  * XXH3, 64 bits, seed 0 (Yann Collet's xxHash, from its specification): what Redis 8.4
@@ -48,11 +48,15 @@ const SECRET_HEX =
   '2b16be587d47a1fc8ff8b8d17ad031ce45cb3a8f95160428afd7fbcabb4b407e';
 const SECRET = Uint8Array.from(SECRET_HEX.match(/../g)!, (digits) => Number.parseInt(digits, 16));
 
+/** The 32 bits of the secret from each offset on. */
+const SECRET_WORDS = Int32Array.from(SECRET, (_, at) => readU32(SECRET, at));
+
 function read64(bytes: Uint8Array, at: number): bigint {
   return BigInt(readU32(bytes, at)) | (BigInt(readU32(bytes, at + 4)) << 32n);
 }
 
-const secret64 = (at: number): bigint => read64(SECRET, at);
+const SECRET_LONGS = Array.from(SECRET.subarray(7), (_, at) => read64(SECRET, at));
+const secret64 = (at: number): bigint => SECRET_LONGS[at]!;
 
 /** Multiplies to 128 bits, and XORs the two halves of the product. */
 function multiplyFold(a: bigint, b: bigint): bigint {
@@ -137,20 +141,16 @@ type Lanes = Int32Array;
 
 function hashLong(bytes: Uint8Array): bigint {
   const { length } = bytes;
-  const lanes = firstLanes();
+  const lanes = FIRST_LANES.slice();
+  const view = viewOf(bytes);
   const blocks = Math.floor((length - 1) / BLOCK_BYTES);
   for (let block = 0; block < blocks; block++) {
-    for (let stripe = 0; stripe < STRIPES_PER_BLOCK; stripe++) {
-      accumulate(lanes, bytes, block * BLOCK_BYTES + stripe * STRIPE_BYTES, 8 * stripe);
-    }
+    accumulate(lanes, view, block * BLOCK_BYTES, STRIPES_PER_BLOCK, 0);
     scramble(lanes);
   }
   const rest = blocks * BLOCK_BYTES;
-  const stripes = Math.floor((length - 1 - rest) / STRIPE_BYTES);
-  for (let stripe = 0; stripe < stripes; stripe++) {
-    accumulate(lanes, bytes, rest + stripe * STRIPE_BYTES, 8 * stripe);
-  }
-  accumulate(lanes, bytes, length - STRIPE_BYTES, SECRET.length - STRIPE_BYTES - 7);
+  accumulate(lanes, view, rest, Math.floor((length - 1 - rest) / STRIPE_BYTES), 0);
+  accumulate(lanes, view, length - STRIPE_BYTES, 1, SECRET.length - STRIPE_BYTES - 7);
   let sum = BigInt(length) * PRIME64_1;
   for (let i = 0; i < 4; i++) {
     const at = 11 + 16 * i;
@@ -162,35 +162,43 @@ function hashLong(bytes: Uint8Array): bigint {
   return avalanche(sum);
 }
 
-function firstLanes(): Lanes {
-  const primes = [
-    BigInt(PRIME32_3),
-    PRIME64_1,
-    PRIME64_2,
-    PRIME64_3,
-    PRIME64_4,
-    BigInt(PRIME32_2),
-    PRIME64_5,
-    BigInt(PRIME32_1),
-  ];
-  const halves = primes.flatMap((prime) => [prime & 0xffffffffn, prime >> 32n]);
-  return Int32Array.from(halves, (half) => Number(half) | 0);
-}
+const FIRST_LANES: Lanes = Int32Array.from(
+  [PRIME32_3, PRIME64_1, PRIME64_2, PRIME64_3, PRIME64_4, PRIME32_2, PRIME64_5, PRIME32_1]
+    .map(BigInt)
+    .flatMap((prime) => [prime & 0xffffffffn, prime >> 32n]),
+  (half) => Number(half) | 0,
+);
 
 function lane(lanes: Lanes, i: number): bigint {
   return BigInt(lanes[2 * i]! >>> 0) | (BigInt(lanes[2 * i + 1]! >>> 0) << 32n);
 }
 
-/** Mixes one 64-byte stripe into the accumulators. Each gets the product of the halves of its keyed input
- *  word, and its neighbour gets the word itself. */
-function accumulate(lanes: Lanes, bytes: Uint8Array, at: number, secretAt: number): void {
+/** Mixes stripes of 64 bytes into the accumulators. Each gets the product of the halves of its keyed
+ *  input word, and the word of its neighbour. */
+function accumulate(
+  lanes: Lanes,
+  view: DataView,
+  at: number,
+  stripes: number,
+  secretAt: number,
+): void {
   for (let i = 0; i < 8; i++) {
-    const low = readU32(bytes, at + 8 * i);
-    const high = readU32(bytes, at + 8 * i + 4);
-    add64(lanes, i ^ 1, low, high);
-    const a = (low ^ readU32(SECRET, secretAt + 8 * i)) >>> 0;
-    const b = (high ^ readU32(SECRET, secretAt + 8 * i + 4)) >>> 0;
-    add64(lanes, i, Math.imul(a, b) >>> 0, multiplyHigh(a, b));
+    let low = lanes[2 * i]!;
+    let high = lanes[2 * i + 1]!;
+    let rough = low >>> 0;
+    for (let stripe = 0; stripe < stripes; stripe++) {
+      const own = at + stripe * STRIPE_BYTES + 8 * i;
+      const other = own + 8 - 16 * (i & 1);
+      const key = secretAt + 8 * (stripe + i);
+      const a = view.getInt32(own, true) ^ SECRET_WORDS[key]!;
+      const b = view.getInt32(own + 4, true) ^ SECRET_WORDS[key + 4]!;
+      const added = view.getInt32(other, true);
+      low = (low + Math.imul(a, b) + added) | 0;
+      high = (high + view.getInt32(other + 4, true)) | 0;
+      rough += (a >>> 0) * (b >>> 0) + (added >>> 0);
+    }
+    lanes[2 * i] = low;
+    lanes[2 * i + 1] = high + upperPart(rough, low);
   }
 }
 
@@ -202,24 +210,11 @@ function scramble(lanes: Lanes): void {
     const low = (lanes[2 * i]! ^ (high >>> 15) ^ readU32(SECRET, secretAt + 8 * i)) >>> 0;
     const mixed = (high ^ readU32(SECRET, secretAt + 8 * i + 4)) >>> 0;
     lanes[2 * i] = Math.imul(low, PRIME32_1);
-    lanes[2 * i + 1] = multiplyHigh(low, PRIME32_1) + Math.imul(mixed, PRIME32_1);
+    lanes[2 * i + 1] = upperPart(low * PRIME32_1, lanes[2 * i]!) + Math.imul(mixed, PRIME32_1);
   }
 }
 
-/** Adds a 64-bit number, given as two unsigned 32-bit halves, to accumulator `i`. */
-function add64(lanes: Lanes, i: number, low: number, high: number): void {
-  const sum = (lanes[2 * i]! >>> 0) + low;
-  lanes[2 * i] = sum;
-  lanes[2 * i + 1] = lanes[2 * i + 1]! + high + (sum > 0xffffffff ? 1 : 0);
-}
-
-/** The upper 32 bits of the product of two unsigned 32-bit numbers. */
-function multiplyHigh(a: number, b: number): number {
-  const aLow = a & 0xffff;
-  const aHigh = a >>> 16;
-  const bLow = b & 0xffff;
-  const bHigh = b >>> 16;
-  const middle = aHigh * bLow + ((aLow * bLow) >>> 16);
-  const other = aLow * bHigh + (middle & 0xffff);
-  return aHigh * bHigh + (middle >>> 16) + (other >>> 16);
-}
+/** The bits of a sum above its lowest 32. The double `rough` is off by far less than 2^31, and `low` has
+ *  the exact lowest bits, so the result is exact. */
+const upperPart = (rough: number, low: number): number =>
+  Math.floor((rough - (low >>> 0)) / 0x1_0000_0000 + 0.5);
