@@ -7,6 +7,8 @@ import type { ConnectionHandler, Services } from '../caller/client.ts';
 import type { ClientProfile } from '../caller/client-profile.ts';
 import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
+type Setting = readonly [name: string, value: string];
+
 /**
  * CONFIG GET. It returns the Redis settings that DKVS has a value for, under Redis's names, because some
  * tools read them first. It also returns the read level, and the node's limits at the cluster's feature
@@ -31,8 +33,8 @@ export const get: ConnectionHandler<'router' | 'sentinel'> = ({ profile }, servi
 function settings(
   { limits, machine, router, sentinel, view }: Services<'router' | 'sentinel'>,
   { redisMode }: ClientProfile,
-): readonly (readonly [string, string])[] {
-  const redis: (readonly [string, string])[] = [
+): readonly Setting[] {
+  const redis: Setting[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
     ['maxclients', String(limits.clientsMax)],
     ['maxmemory', String(view.stats.dataBytesMax)],
@@ -43,14 +45,25 @@ function settings(
   ];
   if (redisMode !== 'cluster') redis.push(['cluster-enabled', 'no']);
   if (sentinel?.port) redis.push(['sentinel-port', String(sentinel.port)]);
-  const { flushableDatabases, ...others } = limits;
+  return [...new Map(redis), ['reads', router.readLevel], ...shownLimits(limits)];
+}
+
+/** Naming the limits takes far longer than the rest of the command, and they never change. */
+const limitSettings = new WeakMap<Limits, readonly Setting[]>();
+
+function shownLimits(limits: Limits): readonly Setting[] {
+  const shown = limitSettings.get(limits) ?? settingsOf(limits);
+  limitSettings.set(limits, shown);
+  return shown;
+}
+
+function settingsOf({ flushableDatabases, ...others }: Limits): readonly Setting[] {
   const allowFlushdb = [...Array(DATABASES).keys()]
     .filter((n) => (flushableDatabases >> n) & 1)
     .join();
-  const own = Object.entries({ ...others, allowFlushdb })
+  return Object.entries({ ...others, allowFlushdb })
     .filter(([, value]) => typeof value !== 'object')
-    .map(([name, value]): readonly [string, string] => [kebabCase(name), String(value)]);
-  return [...new Map(redis), ['reads', router.readLevel], ...own];
+    .map(([name, value]): Setting => [kebabCase(name), String(value)]);
 }
 
 /** The value of `client-output-buffer-limit`: a hard limit in bytes for each class of clients, and no

@@ -1,4 +1,5 @@
 import { byteString, hex } from '../../../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../../../base/log/feature-level.ts';
 import { parseInt64 } from '../../../base/numbers/int64.ts';
 import { array, bulk, type ErrorReply, error, OK } from '../../../base/replies/reply.ts';
 import { aclCategories, CATEGORIES } from '../../../kv/access/categories.ts';
@@ -63,8 +64,19 @@ export const categories: ConnectionHandler = (_connection, { machine }, args) =>
   if (!CATEGORIES.includes(category)) {
     return error(`ERR Unknown category '${category.slice(0, 128).replace(/[\r\n]/g, ' ')}'`);
   }
-  const found = commands.filter((spec) =>
-    aclCategories(spec, machine.featureLevel).includes(category),
-  );
-  return array(found.map(({ name }) => bulk(name)));
+  return array(commandsIn(category, machine.featureLevel).map(bulk));
 };
+
+/** The names of the commands, by feature level and category. */
+const categoryMembers = new Map<string, readonly string[]>();
+
+function commandsIn(category: string, level: FeatureLevel): readonly string[] {
+  const key = `${level} ${category}`;
+  const names =
+    categoryMembers.get(key) ??
+    commands
+      .filter((spec) => aclCategories(spec, level).includes(category))
+      .map(({ name }) => name);
+  categoryMembers.set(key, names);
+  return names;
+}
