@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RequestWords } from '../../src/protocol/resp/request-writer.ts';
@@ -22,6 +24,8 @@ interface Port {
 const PORTS_APART = 10;
 /** Fills a server with so many commands at a time. */
 const FILL_PIPELINE = 1000;
+/** Redis rewrites its log while it is empty, or the log would grow by tens of gigabytes. */
+const FILLS_PER_REWRITE = 100;
 
 /** One side of the comparison: Redis, or a node of some build with its gateway. */
 export class Side {
@@ -29,6 +33,7 @@ export class Side {
   readonly checkout: Checkout | null;
   readonly ports: Readonly<Record<Entrance, Port>>;
   private readonly links: Link[] = [];
+  private fills = 0;
 
   private constructor(checkout: Checkout | null, node: Port, gateway: Port) {
     this.checkout = checkout;
@@ -57,11 +62,15 @@ export class Side {
   }
 
   private static async startBuild(context: BenchContext, build: Checkout): Promise<Side> {
-    const { port } = context;
+    const { directory, port } = context;
+    const secret = join(directory, 'peer-secret');
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(secret, randomUUID(), { mode: 0o600 });
     const cluster = await BenchCluster.start(context, {
       nodes: 1,
       program: [...STEADY_NODE, build.dkvs],
-      flags: () => ['--allow-flushall'],
+      // Some commands are refused without these flags.
+      flags: () => ['--allow-flushall', '--follower=sentinel', `--peer-secret-file=${secret}`],
     });
     await cluster.steady();
     const gateway = await startGateway(
@@ -92,6 +101,8 @@ export class Side {
   async fill(commands: readonly RequestWords[]): Promise<void> {
     const link = await this.connect('node');
     await link.ask([['FLUSHALL']]);
+    if (this.checkout === null && ++this.fills % FILLS_PER_REWRITE === 0)
+      await link.ask([['BGREWRITEAOF']]);
     for (let from = 0; from < commands.length; from += FILL_PIPELINE)
       await link.ask(commands.slice(from, from + FILL_PIPELINE));
     this.disconnect();

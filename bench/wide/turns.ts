@@ -51,7 +51,8 @@ class Series {
     const { runsMax, warmUpMs } = this.effort;
     for (let runs = 1, spentMs = 0; runs <= runsMax && spentMs < warmUpMs; runs *= 2) {
       await this.run(runs);
-      spentMs += (runs * this.latestUs) / 1000;
+      // Earlier runs count at the latest cost, or the compiler's own time would end the warm-up.
+      spentMs = ((2 * runs - 1) * this.latestUs) / 1000;
     }
   }
 

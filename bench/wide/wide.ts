@@ -11,6 +11,8 @@ import type { Plan, Row } from './rows.ts';
 import { Side } from './sides.ts';
 import { measureTools } from './tools/measure-tools.ts';
 
+const WARM_UP_ROUNDS = 30;
+
 export const wide: Benchmark = {
   name: 'wide',
   summary: 'Which commands, methods of the library and tools are furthest behind those of Redis?',
@@ -18,7 +20,7 @@ export const wide: Benchmark = {
     text('only', 'PATTERN', 'only the cases whose lines match this regular expression'),
     count('seed', 'N', 'decides the sizes, the values and the sample', 1),
     text('variants', 'all|sample', 'sizes, forms and entrances of each case', 'all'),
-    count('effort', 'MS', 'CPU time of one measurement; ten times as much warms V8 up', 20),
+    count('effort', 'MS', 'CPU time of one measurement; the warm-up grows with it', 20),
     count('rounds', 'N', 'measurements of each side that count', 3),
     text('against', 'COMMIT', 'also measure this commit, or the built checkout in this directory'),
   ],
@@ -66,7 +68,7 @@ function planOf({ settings, progress }: BenchContext, rows: Row[]): Plan {
       roundMs,
       rounds,
       extraRoundsMax: rounds,
-      warmUpMs: 10 * roundMs,
+      warmUpMs: WARM_UP_ROUNDS * roundMs,
       runsMax: 4 * Math.ceil(1.25 * roundMs),
     },
     isSample: variants === 'sample',
@@ -74,7 +76,8 @@ function planOf({ settings, progress }: BenchContext, rows: Row[]): Plan {
     add(group, title, [theirs, ...ours]) {
       const row = { group, title, theirs: theirs!, ours };
       rows.push(row);
-      progress(cellsOf(row).join('  '));
+      const problems = ours.flatMap((cost) => (typeof cost === 'object' ? [cost.problem] : []));
+      progress([...cellsOf(row), ...problems].join('  '));
     },
   };
 }

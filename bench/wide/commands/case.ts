@@ -16,6 +16,8 @@ export interface Case {
   readonly title?: string;
   /** The replies describe the server, so their lengths aren't compared. */
   readonly repliesDiffer?: boolean;
+  /** A server refuses the commands in a pipeline. */
+  readonly isOnlyAlone?: boolean;
 }
 
 /** Cases that work on the same data. */

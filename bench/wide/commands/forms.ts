@@ -4,6 +4,7 @@ import { type CommandSpec, resolveCommand } from '../../../src/protocol/commands
 import type { RequestWords } from '../../../src/protocol/resp/request-writer.ts';
 import { Inputs } from '../inputs.ts';
 import type { Link } from '../link.ts';
+import { ENTRANCES, type Entrance } from '../sides.ts';
 import { type Case, FORMS, type Form } from './case.ts';
 import { requestsOf } from './template.ts';
 
@@ -42,8 +43,13 @@ export function specsOf({ commands }: Case): CommandSpec[] {
   });
 }
 
+/** A gateway passes for one Redis master, so it refuses the commands of clusters and Sentinels. */
+export const entrancesOf = (one: Case): readonly Entrance[] =>
+  specsOf(one).some(({ name }) => /^(cluster|sentinel)\|/.test(name)) ? ['node'] : ENTRANCES;
+
 /** Transactions and scripts take only commands about data. */
 export function formsOf(one: Case): readonly Form[] {
+  if (one.isOnlyAlone === true) return ['alone'];
   const specs = specsOf(one);
   const isAboutData = ({ where, flags, name }: CommandSpec): boolean =>
     where === 'replicated' && name !== 'transaction' && !flags.includes('admin');

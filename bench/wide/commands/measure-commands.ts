@@ -7,7 +7,7 @@ import { ENTRANCES, type Entrance, type Side } from '../sides.ts';
 import type { Effort } from '../turns.ts';
 import { type Case, caseOf, type Family, FORMS, type Form, times } from './case.ts';
 import { families } from './families.ts';
-import { formsOf, PREPARATION, SEND, specsOf } from './forms.ts';
+import { entrancesOf, formsOf, PREPARATION, SEND, specsOf } from './forms.ts';
 import { type Scene, scenes } from './scenes.ts';
 import { requestsOf } from './template.ts';
 
@@ -19,6 +19,8 @@ const REPLY_TOLERANCE = { factor: 1.2, bytes: 8 } as const;
 const RUNS_PER_PIPELINE = 4;
 /** The code that all commands share is compiled before the first case. */
 const WARM_UP = { commands: 'SET a {value}; GET a; INCR n; HSET h {i} x', requests: 4096 } as const;
+/** A scene's requests share few syncs, so it needs more time for as many of them. */
+const SCENE_WARM_UPS = 4;
 const SMALL: Size = { name: 'small', elements: 10, bytes: 100 };
 
 /** One way to run a case. */
@@ -49,7 +51,9 @@ export async function measureCommands(sides: readonly Side[], plan: Plan): Promi
   const ways = [...chosen.flat(), ...chosenScenes.map((one) => ({ ...one, form: 'alone' }))];
   for (const entrance of ENTRANCES) {
     for (const form of FORMS) {
-      if (!ways.some((way) => way.entrance === entrance && way.form === form)) continue;
+      const needsIt = (way: (typeof ways)[number]): boolean =>
+        way.entrance === entrance && (form !== 'alone' || way.form === form);
+      if (!ways.some(needsIt)) continue;
       await Promise.all(sides.slice(1).map((side) => warmUp(side, entrance, form)));
     }
   }
@@ -60,17 +64,17 @@ export async function measureCommands(sides: readonly Side[], plan: Plan): Promi
 }
 
 /**
- * @param random draws a sample: the smallest and a larger size pipelined at a node, and one other
+ * @param random draws a sample: the smallest and a larger size in the first form at a node, and one other
  *   variant. Null for all variants.
  */
 function variantsOf({ sizes }: Family, one: Case, random: Prng | null): readonly Variant[] {
-  const forms = formsOf(one);
+  const [forms, entrances] = [formsOf(one), entrancesOf(one)];
   const all = sizes.flatMap((size) =>
-    forms.flatMap((form) => ENTRANCES.map((entrance) => ({ one, size, form, entrance }))),
+    forms.flatMap((form) => entrances.map((entrance) => ({ one, size, form, entrance }))),
   );
   if (random === null) return all;
   const isPlain = ({ form, entrance }: Variant): boolean =>
-    form === 'pipelined' && entrance === 'node';
+    form === forms[0] && entrance === 'node';
   const oneOf = (variants: readonly Variant[]): Variant[] =>
     variants.slice(random.below(variants.length)).slice(0, 1);
   const [smallest, ...larger] = all.filter(isPlain);
@@ -171,7 +175,7 @@ async function measureScene(
   entrance: Entrance,
 ): Promise<Cost[]> {
   const { value } = new Inputs(SMALL, plan.seed);
-  const effort = { ...plan.effort, warmUpMs: 10 * plan.effort.warmUpMs };
+  const effort = { ...plan.effort, warmUpMs: SCENE_WARM_UPS * plan.effort.warmUpMs };
   return await compare(sides, effort, async (side) => {
     await side.fill([]);
     const job = await scene.prepare(() => side.connect(entrance), value);

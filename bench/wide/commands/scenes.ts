@@ -30,7 +30,7 @@ const clients = (count: number, commands: string): Scene => ({
 });
 
 const fanout = (subscribers: number, messages: number, subscribe: string): Scene => ({
-  title: `${messages} PUBLISH to ${subscribers} clients of ${subscribe}`,
+  title: `${messages} PUBLISH to ${subscribers} × ${subscribe}`,
   requests: messages,
   async prepare(connect, value) {
     const [publisher, ...links] = await linksOf(connect, 1 + subscribers);
@@ -43,7 +43,7 @@ const fanout = (subscribers: number, messages: number, subscribe: string): Scene
 
 /** The workers wait before the producer sends. */
 const workers = (count: number, take: string, put: string, ...first: string[]): Scene => ({
-  title: `${count} clients wait in ${take}`,
+  title: `${take}, ${count} waiting`,
   requests: count,
   async prepare(connect) {
     const [producer, ...links] = await linksOf(connect, 1 + count);

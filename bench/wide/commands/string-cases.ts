@@ -65,7 +65,7 @@ const keys: Family = {
     ...['MSETNX c 1 d 2; DEL c d', 'MSETEX 2 key:{i} x key:{j} y EX 1000', 'EXISTS {keys}'],
     ...['SET new:{new} x; DEL new:{new}', 'SET c x PX 100000; UNLINK c', 'TOUCH key:{i}'],
     ...['DEL {keys}; MSET {keys+values}', 'INCR n:{i}', 'DECR n', 'INCRBY n 7', 'DECRBY n 7'],
-    ...['INCRBYFLOAT n 0.25', 'INCR n:{i}; EXPIRE n:{i} 1000', 'PEXPIRE key:{i} 1000000'],
+    ...['INCRBYFLOAT n 0.25', 'PEXPIRE key:{i} 1000000'],
     ...[`EXPIREAT key:{i} ${YEAR_2100}`, `PEXPIREAT key:{i} ${YEAR_2100}000`, 'TTL key:{i}'],
     ...['PTTL key:{i}', 'EXPIRETIME key:{i}', 'PEXPIRETIME key:{i}', 'KEYS key:1?', 'KEYS *'],
     ...['SCAN 0 COUNT 1000', 'SCAN 0 COUNT 1000 MATCH k* TYPE string', 'RANDOMKEY', 'DBSIZE'],
@@ -73,6 +73,7 @@ const keys: Family = {
     { commands: 'KEYREV key:{i}', redis: 'EXISTS key:{i}', repliesDiffer: true },
     ...['MSET {keys+values}; FLUSHDB', 'MSET {keys+values}; FLUSHALL'],
     'WATCH key:{i}; GET key:{i}; MULTI; SET key:{i} {value}; EXEC',
+    'MULTI; INCR n:{i}; EXPIRE n:{i} 1000; EXEC',
     'WATCH {keys}; UNWATCH',
     'MULTI; SET key:{i} x; DISCARD',
     {
