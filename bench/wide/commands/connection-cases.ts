@@ -28,6 +28,7 @@ const connections: Family = {
     ...differing(`ACL GETUSER ${USER[0]}`, 'HOTKEYS GET'),
     { commands: 'SCRIPT DEBUG NO', isOnlyAlone: true },
     { commands: 'EXPLAIN GET a', redis: 'GET a', repliesDiffer: true, isOnlyAlone: true },
+    ...differing('ACL LOG', 'LATENCY HISTOGRAM', 'LATENCY LATEST'),
     'HOTKEYS START METRICS 1 CPU; HOTKEYS STOP; HOTKEYS RESET',
     ...beside('GET a', 'READS INDEX GET a', 'READS STALE GET a', 'INDB 0 GET a'),
     ...beside('MULTI; GET a; SET a x; EXEC', 'TRANSACTION 2 GET a 3 SET a x'),
