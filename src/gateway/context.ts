@@ -1,8 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 import type { SessionPool } from './batches/sessions.ts';
 import type { LeaderTracker } from './cluster/leader-tracker.ts';
-import type { BufferBudget } from './connections/buffer-budget.ts';
 import type { Departures } from './connections/departures.ts';
+import type { GatewayLedger } from './connections/gateway-ledger.ts';
 import type { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import type { Reports } from './connections/reports.ts';
 import type { UsualWait } from './connections/usual-wait.ts';
@@ -24,7 +24,7 @@ export interface Context {
   readonly sessions: SessionPool;
   readonly departures: Departures;
   readonly usualWait: UsualWait;
-  readonly buffers: BufferBudget;
+  readonly buffers: GatewayLedger;
   readonly pinned: PinnedSubscribers;
   readonly reports: Reports;
   /** A link needs a permit while it opens. */

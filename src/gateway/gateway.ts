@@ -10,9 +10,9 @@ import { SessionPool } from './batches/sessions.ts';
 import { LeaderTracker, type TrackerOptions } from './cluster/leader-tracker.ts';
 import { lineReply } from './cluster/replies.ts';
 import { serve } from './commands/serve.ts';
-import { BufferBudget } from './connections/buffer-budget.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
+import { GatewayLedger } from './connections/gateway-ledger.ts';
 import { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import { RefusedClients } from './connections/refused-clients.ts';
 import { Reports } from './connections/reports.ts';
@@ -94,7 +94,7 @@ export class Gateway {
       sessions: new SessionPool(),
       departures: new Departures(options.clock),
       usualWait: new UsualWait(),
-      buffers: new BufferBudget(tracker.limits),
+      buffers: new GatewayLedger(options.clock, tracker.limits),
       pinned: new PinnedSubscribers(),
       reports: new Reports(options.clock),
       openings: new Semaphore(OPENING_LINKS_MAX),
@@ -266,11 +266,10 @@ export class Gateway {
   }
 
   private check(nowMs: number): void {
-    const { tracker, buffers, sessions } = this.context;
+    const { tracker, sessions } = this.context;
     const elapsedMs = this.uncheckedMs;
     this.uncheckedMs = 0;
     tracker.check(elapsedMs);
-    buffers.check();
     sessions.forgetExpired(nowMs);
     for (const connection of this.refused) connection.check(elapsedMs);
     // Idle clients move gradually, so that they don't delay the busy ones.
@@ -343,6 +342,7 @@ export class Gateway {
     this.isClosed = true;
     this.timer?.cancel();
     this.stopTimer?.cancel();
+    this.context.buffers.close();
     for (const connection of [...this.connections, ...this.refused]) connection.abort();
     for (const node of this.context.tracker.nodes) node.close();
   }

@@ -84,7 +84,7 @@ export class ClientService implements Service {
   /** Recent messages use the clients' memory, but at most half of what the clients leave free. A small
    *  share always stays, because subscribers need the messages most when links are dropped for memory. */
   private get recentMessagesBytesMax(): number {
-    const { bytesMax, usedBytes } = this.node.clients.limits;
+    const { bytesMax, usedBytes } = this.node.clients.ledger;
     const shareBytes = Math.max(RECENT_MESSAGES_SHARE * bytesMax, (bytesMax - usedBytes) / 2);
     return Math.min(this.node.limits.recentMessagesBytesMax, shareBytes);
   }
@@ -152,7 +152,7 @@ export class ClientService implements Service {
     if (pass.isDue(reads.nextDeadlineMs)) reads.expire(nowMs);
     if (isTurn || pass.isDue(proposals.nextDeadlineMs)) proposals.expire(nowMs);
     if (pass.isDue(router.nextDeadlineMs)) router.expire(nowMs);
-    if (!isTurn) pass.wakeAt(Math.min(clients.replyRoom.wakeAtMs, clients.limits.fanout.wakeAtMs));
+    if (!isTurn) pass.wakeAt(Math.min(clients.replyRoom.wakeAtMs, clients.fanout.wakeAtMs));
     // These end with the replies, because an entry of this turn may still serve them.
     if (!isTurn)
       pass.wakeAt(Math.min(waiting.nextDeadlineMs, turns.wakeAtMs, changeReaders.wakeAtMs));
@@ -185,7 +185,7 @@ export class ClientService implements Service {
     if (subscriptions.hasPaused) turns.soon();
     if (traces.isActive) traces.endTurn();
     view.latencies.endTurn();
-    this.node.clients.largeRequests.run();
+    this.node.clients.ledger.uploads.run();
     this.sendReplies();
   }
 
@@ -197,7 +197,7 @@ export class ClientService implements Service {
     turns.continueDeferred();
     if (changeReaders.proceed(turns.now())) this.context.turns.soon();
     waiting.answer(turns.now());
-    const { fanout } = this.node.clients.limits;
+    const { fanout } = this.node.clients;
     do turns.flush();
     while (fanout.run(turns.now()));
     fanout.endTurn();

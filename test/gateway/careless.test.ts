@@ -122,16 +122,12 @@ describe('clients that ask for more replies than they read', () => {
       const address = where === 'gateway' ? GATEWAY : world.leader!.place;
       const polite = world.programAt(address, 'PING');
       const clients = deafClients(world, address, 100);
-      // Until then, those who came first take their turns.
-      const settledMs = world.scheduler.nowMs + (where === 'gateway' ? 12_000 : 6000);
       const longest = `$${VALUE} $${VALUE}`;
       for (let count = 0; count < 10; count++) {
         world.run(1000);
         const tookMs = msOf(world, polite, 'MGET long long', `[${longest}]`);
-        assert.ok(
-          tookMs < 700 || world.scheduler.nowMs < settledMs,
-          `${tookMs} ms at the ${where}`,
-        );
+        // The first read waits until those before it are stuck.
+        assert.ok(tookMs < (count === 0 ? 1500 : 700), `${tookMs} ms at the ${where}`);
       }
       for (const client of clients) client.resume();
       world.run(100);

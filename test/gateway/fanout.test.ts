@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { Address } from '../../src/platform/network.ts';
-import type { ClientLimits } from '../../src/service/connections/memory/client-limits.ts';
+import type { NodeLedger } from '../../src/service/connections/memory/node-ledger.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld, type Program } from './gateway-world.ts';
@@ -59,8 +59,8 @@ function publish(world: GatewayWorld, count: number, bytes: number, channel = 'n
 const heard = (subscriber: Program, count: number): string =>
   subscriber.take(count, 60_000).replace(/>?\[\$message \$\S+ \$(\w+)\.*\]/g, '$1');
 
-const memoryOf = ({ leader }: GatewayWorld): ClientLimits =>
-  Reflect.get(leader!.replica!.service, 'node').clients.limits;
+const memoryOf = ({ leader }: GatewayWorld): NodeLedger =>
+  Reflect.get(leader!.replica!.service, 'node').clients.ledger;
 
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at).join(' ');
 

@@ -22,6 +22,7 @@ export const IN_PRODUCTION: readonly string[] = [
   // Memory.
   // `memory-reuse` stays plain: it is about the allocator, and the longest test of a release.
   'real/health/memory.',
+  'real/health/memory-clients',
   'real/health/memory-loads',
   'real/health/memory-replay',
   'real/server/client-heap',

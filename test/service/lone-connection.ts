@@ -29,7 +29,11 @@ export class LoneConnection {
       measurements: { isActive: false },
       now: () => 0,
       outages: { read() {}, covers: () => false, missesReview: () => false },
-      clients: { limits: { spoke() {}, charge() {} }, replyRoom: { has: () => false } },
+      clients: {
+        lingering: { spoke() {} },
+        ledger: { spoke() {}, charge() {} },
+        replyRoom: { has: () => false },
+      },
       turns: { budget: this, readClock: () => 0, resumeLater: () => this.waits++, flushLater() {} },
     } as unknown as NodeServices;
     const stream: Partial<Stream> = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
+import { Uploads } from '../../src/ledger/uploads.ts';
 import { SnapshotPace } from '../../src/replica/snapshots/snapshot-pace.ts';
-import { LargeRequests } from '../../src/service/connections/memory/large-requests.ts';
 import { allCheckers } from '../../src/sim/checkers/checkers.ts';
 import { restart } from '../../src/sim/faults/scenario-steps.ts';
 import type { Plan } from '../../src/sim/plan.ts';
@@ -44,7 +44,7 @@ function planWithUploads(seed: number): Plan {
 
 for (const seed of seeds(amount(1, 2))) {
   test(`requests that wait for memory are served, with seed ${seed}`, { skip: slow }, (t) => {
-    const reads = t.mock.method(LargeRequests.prototype, 'mayRead').mock;
+    const reads = t.mock.method(Uploads.prototype, 'mayRead').mock;
     const slices = t.mock.method(SnapshotPace.prototype, 'walked').mock;
     const world = new World(planWithUploads(seed), allCheckers());
     for (const { memory } of world.servers) memory.limit = LIMIT_BYTES;

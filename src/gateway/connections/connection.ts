@@ -11,8 +11,8 @@ import type { Command } from '../commands/command.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
 import type { Task } from '../tasks.ts';
-import type { BufferUser } from './buffer-budget.ts';
 import type { Departure, Moment, Writer } from './departures.ts';
+import type { BufferUser } from './gateway-ledger.ts';
 import { IdleTime } from './idle-time.ts';
 import { Input } from './input.ts';
 import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
@@ -397,13 +397,17 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     return this.output.bufferedBytes > this.context.tracker.limits.clientPauseOutputBytes;
   }
 
-  get stuckMs(): number {
-    return this.isOutputFull ? this.output.unreadMs : 0;
+  get progress(): number | null {
+    const isUploading = this.activity === 'idle' && !this.isPaused && this.input.heldBytes > 0;
+    return this.output.progress ?? (isUploading ? -this.trafficBytes : null);
   }
 
-  /** What the link has borrowed for replies that a stuck client doesn't take. */
+  /** What the link has borrowed for replies that its client doesn't take. Returning that does no harm, so
+   *  the client needn't be stuck yet. */
   get stuckLoanBytes(): number {
-    return this.stuckMs > 0 && this.link?.isClosed === false ? this.link.borrowedBytes : 0;
+    const { context, link } = this;
+    const isUnread = this.isOutputFull && context.buffers.idleMsOf(this) > 0;
+    return isUnread && link?.isClosed === false ? link.borrowedBytes : 0;
   }
 
   /** Closes the link, if that loses only the replies to reads. They are repeated when the client
@@ -470,7 +474,6 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     if (state === 'closed') return;
     const hasFailed = this.link?.isClosed && !this.wantsLink && context.tracker.target?.answers;
     if (hasFailed) this.subscriptions?.failedFor(elapsedMs);
-    output.age(elapsedMs);
     const { clientLingerMs, clientStuckMs } = context.tracker.limits;
     const lingerMs = context.phase === 'serving' ? clientLingerMs : STOP_LINGER_MS;
     const holdsUpWriters = this.activity === 'writing' && context.sessions.permits.areAwaited;

@@ -1,26 +1,24 @@
 import type { Stream } from '../../platform/network.ts';
 import { MessageQueue, sliceBytesFor, writeSlices } from '../../protocol/fanout/message-queue.ts';
 import { sharedBytesMinOf } from '../../protocol/fanout/shared-messages.ts';
-import type { BufferBudget, BufferUser } from './buffer-budget.ts';
+import type { BufferUser, GatewayLedger } from './gateway-ledger.ts';
 
 /** The replies on their way to one client. */
 export class Output {
   private readonly stream: Stream;
-  /** For how long the client has read none of its waiting replies; 0 if it has none. */
-  unreadMs = 0;
   /** Whether the stream has closed, so that replies are dropped. Only `discard` changes it. */
   isDiscarded = false;
   /** For how long the client has left the same replies unread, or has had none. */
   private quietMs = 0;
   private lastUnsentBytes = 0;
-  private agedUnsentBytes = 0;
+  private writtenBytes = 0;
   private readonly client: BufferUser;
-  private readonly buffers: BufferBudget;
+  private readonly buffers: GatewayLedger;
   /** The output after the stream's, from the first long message that didn't fit there; else null. */
   private queue: MessageQueue<BufferUser> | null = null;
   private isEnding = false;
 
-  constructor(client: BufferUser, stream: Stream, buffers: BufferBudget) {
+  constructor(client: BufferUser, stream: Stream, buffers: GatewayLedger) {
     this.client = client;
     this.stream = stream;
     this.buffers = buffers;
@@ -41,9 +39,13 @@ export class Output {
     return this.bufferedBytes + (this.stream.writingBytes ?? 0);
   }
 
+  /** A number that changes when the client reads; null if it has read everything. */
+  get progress(): number | null {
+    return this.bufferedBytes === 0 ? null : this.writtenBytes - this.unsentBytes;
+  }
+
   write(bytes: Uint8Array): void {
-    // Equal replies leave the same number of bytes unsent, though the client has read.
-    this.agedUnsentBytes = 0;
+    this.writtenBytes += bytes.length;
     if (this.queue === null) this.stream.write(bytes);
     else this.queue.add(bytes);
   }
@@ -59,7 +61,7 @@ export class Output {
       this.write(messages);
       return;
     }
-    this.agedUnsentBytes = 0;
+    this.writtenBytes += length;
     const sentBytes = queue === null ? writeSlices(stream, messages, sliceBytes) : 0;
     if (sentBytes === length) return;
     this.queue ??= new MessageQueue(this.client, stream, buffers.messages);
@@ -92,14 +94,6 @@ export class Output {
     this.isDiscarded = true;
     this.queue?.clear();
     this.queue = null;
-  }
-
-  /** Called regularly. */
-  age(elapsedMs: number): void {
-    const { unsentBytes } = this;
-    const isUnread = unsentBytes > 0 && unsentBytes === this.agedUnsentBytes;
-    this.unreadMs = isUnread ? this.unreadMs + elapsedMs : 0;
-    this.agedUnsentBytes = unsentBytes;
   }
 
   /**

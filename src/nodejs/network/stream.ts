@@ -6,6 +6,7 @@ import type { Bridge } from '../tls/bridge.ts';
 import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
 import { readArrived } from './shared-reads.ts';
+import { SLICE_BYTES, SlicedWriter } from './sliced-writer.ts';
 import { NEXT_STATES, type StreamState } from './stream-state.ts';
 
 /** Up to this size, pieces written in one turn are joined into one buffer. */
@@ -53,6 +54,8 @@ export class NodeStream implements Stream {
   /** The bytes that were written, and are not flushed yet. */
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
+  /** The flushed bytes that TLS hasn't got yet; null if there are none. */
+  private slices: SlicedWriter | null = null;
   /** `end` and `pause` can be called in any state, and also apply to a later socket. */
   private isEnding = false;
   private isPaused = false;
@@ -69,6 +72,7 @@ export class NodeStream implements Stream {
     const { state } = this;
     assert(NEXT_STATES[state].includes(next), () => `a stream went from ${state} to ${next}`);
     this.state = next;
+    if (this.isOver) this.slices = null;
   }
 
   private get isWaiting(): boolean {
@@ -161,7 +165,7 @@ export class NodeStream implements Stream {
   private release(): void {
     if (this.isWaiting || this.isOver) return;
     this.flush();
-    if (this.isEnding) this.sockets.socket.end();
+    if (this.isEnding && this.slices === null) this.sockets.socket.end();
   }
 
   // The members of `Stream`.
@@ -173,14 +177,16 @@ export class NodeStream implements Stream {
   get bufferedBytes(): number {
     const { socket, bridge } = this.sockets;
     // With a bridge, bytes wait in the TLS socket only while the other side renegotiates.
-    return this.pendingBytes + Math.max(socket.writableLength, bridge?.bufferedBytes ?? 0);
+    const flushedBytes = Math.max(socket.writableLength, bridge?.bufferedBytes ?? 0);
+    return this.pendingBytes + (this.slices?.bytes ?? 0) + flushedBytes;
   }
 
   get writingBytes(): number {
     const { _handle } = this.sockets.tcp as unknown as {
       _handle: { writeQueueSize?: number } | null;
     };
-    return _handle?.writeQueueSize ?? 0;
+    const bytes = _handle?.writeQueueSize ?? 0;
+    return bytes === 0 ? 0 : bytes + (this.slices?.restBytes ?? 0);
   }
 
   write(bytes: Uint8Array): void {
@@ -231,9 +237,15 @@ export class NodeStream implements Stream {
   flush(): void {
     const { pending, pendingBytes } = this;
     if (pending.length === 0 || this.isWaiting || this.isOver) return;
-    const { socket, bridge } = this.sockets;
+    const { socket, tcp, bridge } = this.sockets;
     this.pending = [];
     this.pendingBytes = 0;
+    if (socket !== tcp && bridge === null) {
+      if (this.slices !== null || socket.writableLength + pendingBytes > SLICE_BYTES) {
+        this.writeInSlices(pending);
+        return;
+      }
+    }
     const owesDrain = socket.writableNeedDrain || pendingBytes >= socket.writableHighWaterMark;
     this.isFlushing = true;
     if (bridge === null) writeAll(socket, pending, pendingBytes);
@@ -244,6 +256,20 @@ export class NodeStream implements Stream {
     if (owesDrain && !this.awaitsDrain) {
       realTimers().nextTick(() => this.isOver || this.handlers?.onDrain());
     }
+  }
+
+  private writeInSlices(pieces: readonly Uint8Array[]): void {
+    if (this.slices !== null) {
+      this.slices.add(pieces);
+      return;
+    }
+    this.slices = new SlicedWriter(this.sockets.socket, () => {
+      this.slices = null;
+      if (this.isEnding) this.release();
+      else if (!this.isOver) this.onDrain();
+    });
+    this.slices.add(pieces);
+    this.slices.proceed();
   }
 
   requestDrain(): void {
@@ -263,7 +289,7 @@ export class NodeStream implements Stream {
 
   private get awaitsDrain(): boolean {
     const { socket, tcp } = this.sockets;
-    return socket.writableNeedDrain || tcp.writableNeedDrain;
+    return socket.writableNeedDrain || tcp.writableNeedDrain || this.slices !== null;
   }
 
   // The events of the socket.

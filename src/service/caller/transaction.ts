@@ -15,7 +15,12 @@ import {
 } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
-import { type ErrorReply, tooManyArguments, transactionRefused } from '../../protocol/errors.ts';
+import {
+  type ErrorReply,
+  tooManyArguments,
+  transactionAborted,
+  transactionRefused,
+} from '../../protocol/errors.ts';
 import type { Identity } from '../access/identity.ts';
 import { HEAP } from '../requests/heap-use.ts';
 import { MAY_RUN_SCRIPTS } from '../requests/new-request.ts';
@@ -28,6 +33,9 @@ import { chosenDatabase, mayLackDatabases } from './select.ts';
 const MISSED_KEYS_MAX = 1024;
 
 const QUEUED = simple('QUEUED');
+const noRoom = transactionRefused(
+  error("OOM the node's memory for open transactions was full. Use fewer or shorter ones"),
+);
 const notAllowed = error('ERR Command not allowed inside a transaction');
 
 /** The commands that end a transaction. */
@@ -100,15 +108,17 @@ export class Transaction {
   hasScriptAfterRefusal = false;
   /** A command was rejected while queueing. */
   isAborted = false;
+  /** The reply to EXEC then. */
+  abortError: ErrorReply = transactionAborted;
   /** The value of `Users.changes` when MULTI arrived, to detect later changes of permissions. */
   checkedAt = 0;
   /** The redirect that every queued command with a key gets, because another node leads. Null if this
    *  node leads, or no command with a key has arrived. */
   elsewhere: ErrorReply | null = null;
 
-  /** The bytes of the queued commands and the watched keys. */
+  /** The memory of the queue and the watched keys. A queued command is kept in two encodings. */
   get heldBytes(): number {
-    return this.queuedBytes + this.watchedBytes;
+    return this.heapBytes + 2 * this.queuedBytes + this.watchedBytes;
   }
 
   /** What the queue and the watched keys take of the JavaScript heap. */
@@ -121,6 +131,7 @@ export class Transaction {
   end(): void {
     this.isQueueing = false;
     this.isAborted = false;
+    this.abortError = transactionAborted;
     this.elsewhere = null;
     this.hasScriptAfterRefusal = false;
     this.queue = [];
@@ -319,6 +330,28 @@ export class Transaction {
     this.isAborted = true;
     this.queue = [];
     this.queuedBytes = 0;
+  }
+
+  /**
+   * Frees the queue and the watched keys, because memory is short. EXEC then fails, or returns null as if
+   * a watched key had changed. One key stays, so that the connection still counts as guarded.
+   * @returns false if there was nothing to free
+   */
+  giveUp(): boolean {
+    const { guards, heldBytes, missedKeys } = this;
+    if (this.queue.length > 0) {
+      this.abort();
+      this.abortError = noRoom;
+    }
+    const [first] = guards;
+    if (guards.size + missedKeys.size > 0) {
+      guards.clear();
+      missedKeys.clear();
+      this.watchWasLost();
+      if (first !== undefined) guards.set(...first);
+      this.watchedBytes = first?.[1].key.length ?? 0;
+    }
+    return this.heldBytes < heldBytes;
   }
 
   /**

@@ -27,7 +27,7 @@ export function clientLine(
   const atGateway = services.gateways.buffersOf(client);
   const inBytes = client.socket.unparsedBytes + atGateway.inputBytes;
   const outBytes = client.output.unsentBytes + atGateway.outputBytes;
-  const allBytes = inBytes + pendingBytes + transaction.heldBytes + subscribed.bytes + outBytes;
+  const allBytes = inBytes + pendingBytes + transaction.heldBytes + subscribed.heldBytes + outBytes;
   const address = caller ? addressShownTo(caller, client) : formatAddress(addressOf(client));
   return (
     `id=${shownId(client)} addr=${address} ` +

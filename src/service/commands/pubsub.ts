@@ -4,6 +4,7 @@ import { bulk, error, integer, NULL, push, type Reply } from '../../base/replies
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import type { SubscriptionKind } from '../../protocol/deliveries.ts';
 import type { ConnectedClient, ConnectionHandler } from '../caller/client.ts';
+import { subscriptionBytes } from '../messages/subscribed.ts';
 import { AwaitedReply } from '../requests/awaited-reply.ts';
 import { whyCantServe } from '../unserved/causes.ts';
 import { afterMessages } from './after-messages.ts';
@@ -12,6 +13,10 @@ import { afterMessages } from './after-messages.ts';
 
 const NOT_YET = error(
   'ERR the subscriptions of this link must not change before its replay has ended',
+);
+
+const NO_ROOM = error(
+  "OOM the node's memory for subscriptions is full, and this connection would hold the most. Unsubscribe from some channels first",
 );
 
 const isBehind = ({ cursor }: ConnectedClient): boolean => cursor?.state === 'behind';
@@ -41,15 +46,17 @@ const subscribing =
     if (isBehind(connection)) return NOT_YET;
     const names = mapLong(args.slice(1), (name) => byteString(name));
     const subscribe = () => {
+      let bytes = 0;
+      for (const name of names)
+        if (!connection.subscribed.has(kind, name)) bytes += subscriptionBytes(kind, name);
+      if (bytes > 0 && !connection.socket.hasRoomFor(bytes)) return NO_ROOM;
       const replies: Reply[][] = [];
       for (const name of names) {
         loopStep();
         subscriptions.subscribe(connection, kind, name);
         replies.push([bulk(word), bulk(name), countOf(connection, kind)]);
-        // One command can have enough names to fill the heap.
-        connection.socket.account();
-        if (connection.socket.isClosed) break;
       }
+      connection.socket.account();
       return push(replies);
     };
     const canDeliver = () =>

@@ -69,7 +69,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     this.profile = profile;
     this.node = node;
     this.identity = new Identity(node.machine, node.firstAdministrator);
-    this.output = new ClientOutput(this, stream, node.stats, node.clients.limits.fanout);
+    this.output = new ClientOutput(this, stream, node.stats, node.clients.fanout);
     this.requester = new ClientRequester(this, node);
     this.dispatcher = new Dispatcher(this, node);
     this.socket = new ClientSocket(this, node, stream);
@@ -167,6 +167,10 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     if (profile.seesOneServer) return profile.unserved;
     const followsMoved = activity.hasAskedCluster || routeOf(this, node) !== 'proxy';
     return followsMoved ? 'cluster' : profile.unserved;
+  }
+
+  get progress(): number | null {
+    return this.socket.progress;
   }
 
   // Subscriptions, waiting commands and fences know a client only by these methods.

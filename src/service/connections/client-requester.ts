@@ -246,7 +246,7 @@ export class ClientRequester implements Requester, Sender {
   }
 
   /** Buffers a reply. Its command has had its effect, and the client may have had no chance to read the
-   *  earlier ones. So only the memory limit of all clients can disconnect it (client-limits.ts). */
+   *  earlier ones. So only the memory limit of all clients can disconnect it (node-ledger.ts). */
   private write(reply: Reply, sent: SentCommand | null): void {
     const { node } = this;
     const { capabilities, output, socket } = this.connection;
@@ -257,14 +257,14 @@ export class ClientRequester implements Requester, Sender {
     // A follower's shared connection must stay far below that limit. There, a long reply is replaced by
     // an error, and the follower computes it or asks again (forwarding/own-results.ts).
     const lacksSpace =
-      capabilities.nowait && output.unsentBytes > node.clients.limits.followerOutputBytesMax;
+      capabilities.nowait && output.unsentBytes > node.clients.ledger.followerOutputBytesMax;
     const isDropped = lacksSpace && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
     const bytes = output.write(isDropped ? droppedReply : reply);
     this.replies.wrote(bytes);
-    if (bytes > this.longReplyBytes)
-      node.clients.replyRoom.longReplies.wrote(this.connection, bytes, node.now());
+    const isLong = bytes > this.longReplyBytes;
+    if (isLong) node.clients.replyRoom.wroteLong(this.connection, bytes);
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
     // charged once in a turn, when they are sent.
-    if (output.exceeds(clientPauseOutputBytes)) socket.account();
+    if (isLong || output.exceeds(clientPauseOutputBytes)) socket.account();
   }
 }

@@ -78,7 +78,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** Whether the budget of the turn has run out before the input. */
   private awaitsTurn = false;
   private awaitsFlush = false;
-  /** When the incomplete command began to arrive, if `LargeRequests` has been asked about it. */
+  /** When the incomplete command began to arrive, if `Uploads` has been asked about it. */
   private uploadSinceMs: number | null = null;
   /** Whether the client's latest blocking pop has taken an element. */
   private hasJob = false;
@@ -88,7 +88,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private successor: Successor | null = null;
 
   constructor(connection: ClientConnection, node: NodeServices, stream: Stream) {
-    this.charge = new MemoryCharge(connection, node.clients.limits);
+    this.charge = new MemoryCharge(connection, node.clients);
     this.connection = connection;
     this.node = node;
     this.stream = stream;
@@ -140,7 +140,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   onDrain(): void {
     this.node.turns.readClock();
     this.node.clients.replyRoom.drained(this.connection);
-    if (this.node.clients.limits.fanout.isBusy) this.flushLater();
+    if (this.node.clients.fanout.isBusy) this.flushLater();
     if (this.successor === null) this.resume();
     else this.successor.onDrain();
   }
@@ -299,6 +299,19 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return true;
   }
 
+  /** See `Holder`. */
+  get progress(): number | null {
+    const { activity, output } = this.connection;
+    if (this.isClosed || output.awaitsTurn) return null;
+    if (output.unsentBytes > 0) return output.progress;
+    return this.uploadSinceMs !== null && !this.input.isPaused ? -activity.inputBytes : null;
+  }
+
+  /** Whether the ledger lets the client have these further objects. */
+  hasRoomFor(bytes: number): boolean {
+    return this.node.clients.ledger.hasRoomFor(this.connection, bytes);
+  }
+
   account(): void {
     if (this.state !== 'closed') this.charge.update(this.input);
   }
@@ -312,6 +325,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   get isWaiting(): boolean {
     return this.isBlocked && this.awaited?.isFirstTry !== true;
+  }
+
+  get isWaitingForKeys(): boolean {
+    return this.awaited?.isBlocking === true;
   }
 
   /** Whether the client waits for a reply, or for the node to read on. */
@@ -409,12 +426,15 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { expectedBytes } = this.input;
     if (expectedBytes === 0) return true;
     this.uploadSinceMs ??= this.connection.activity.activeMs;
-    return this.node.clients.largeRequests.mayRead(this.connection, expectedBytes);
+    const { connection, node, unparsedBytes } = this;
+    // A follower has admitted the requests that it forwards, and a stranger reserves nothing.
+    if (connection.capabilities.nowait || connection.permissions === null) return true;
+    return node.clients.ledger.uploads.mayRead(connection, expectedBytes, unparsedBytes);
   }
 
   private endUpload(): void {
     this.uploadSinceMs = null;
-    this.node.clients.largeRequests.release(this.connection);
+    this.node.clients.ledger.uploads.release(this.connection);
   }
 
   private pause(): void {
@@ -472,12 +492,12 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if ((this.state === 'ending' || this.state === 'hungUp') && !requester.owesReplies) {
       if (output.queuedBytes === 0) this.endStream();
       else this.account();
-      if (!this.isClosed) this.node.clients.limits.ended(connection);
+      if (!this.isClosed) this.node.clients.lingering.ended(connection);
       return;
     }
     if (requester.hasPostponed) {
       this.node.clients.replyRoom.drained(connection);
-      if (this.state === 'ending') this.node.clients.limits.ended(connection);
+      if (this.state === 'ending') this.node.clients.lingering.ended(connection);
     } else if (input.isPaused && !this.isOutputFull) requester.widen();
     if (input.isPaused || dispatcher.next.state === 'held') this.process();
     this.account();

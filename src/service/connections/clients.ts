@@ -10,15 +10,16 @@ import {
   ONLY_SENTINEL,
   profileOfClientPort,
 } from '../caller/client-profile.ts';
+import { Fanout } from '../messages/fanout.ts';
 import type { NodeOptions } from '../options.ts';
 import { withdrawn } from '../requests/request.ts';
 import { ClientConnection } from './client-connection.ts';
-import { ClientLimits } from './memory/client-limits.ts';
-import { LargeRequests } from './memory/large-requests.ts';
+import { NodeLedger } from './memory/node-ledger.ts';
 import { ReadAhead } from './memory/read-ahead.ts';
 import { ReplyRoom } from './memory/reply-room.ts';
 import type { NodeServices } from './node-services.ts';
 import { IdleClients } from './places/idle-clients.ts';
+import { Lingering } from './places/lingering.ts';
 import { MemberPlaces } from './places/member-places.ts';
 import { type Extra, type Occupant, type Origin, Places } from './places/places.ts';
 import { AcceptedTrunk, Trunks } from './trunks.ts';
@@ -32,10 +33,11 @@ type Port = readonly [ClientProfile, Address];
 
 /** The open connections of one node. It accepts them, and releases what they hold when they close. */
 export class Clients {
-  readonly limits: ClientLimits;
+  readonly ledger: NodeLedger;
+  readonly fanout: Fanout;
+  readonly lingering: Lingering;
   readonly places: Places;
   readonly readAhead: ReadAhead;
-  readonly largeRequests: LargeRequests;
   readonly replyRoom: ReplyRoom;
   readonly sessionQueue: SessionQueue;
   readonly trunks: Trunks;
@@ -52,19 +54,20 @@ export class Clients {
   private commandsOfClosed = 0;
 
   constructor(options: NodeOptions, node: NodeServices, memory: MemoryBudget) {
-    this.limits = new ClientLimits(options, memory);
+    this.ledger = new NodeLedger(options, node, memory);
+    this.fanout = new Fanout(options.limits, this.ledger);
+    this.lingering = new Lingering(options.limits, options.clock);
     this.places = new Places(options.limits, options.clock, options.socketsMax);
-    this.largeRequests = new LargeRequests(node, memory);
-    this.readAhead = new ReadAhead(options, this.limits);
-    this.replyRoom = new ReplyRoom(node, this.limits);
-    this.limits.stuckMsOf = this.replyRoom.longReplies.stuckMsOf;
+    this.places.fillsMemory = (sockets, links) => this.ledger.isFullWith(sockets, links);
+    this.readAhead = new ReadAhead(options, this.ledger);
+    this.replyRoom = new ReplyRoom(node, this.ledger);
     this.sessionQueue = new SessionQueue(node);
     this.idle = new IdleClients(options.clock, this.open);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
     this.trunks = new Trunks({
       clock: options.clock,
       log: options.log,
-      memory: this.limits,
+      memory: this.ledger,
       places: this.places,
       flushLater: (trunk) => node.turns.flushLater(trunk),
     });
@@ -97,7 +100,7 @@ export class Clients {
   /** What the node still holds for clients. The list is empty once they have all left. Only members and
    *  the probes of gateways may stay, and idle clients without a gateway. */
   leftovers(): string[] {
-    const { limits, memberPlaces, open, places, readAhead } = this;
+    const { ledger, memberPlaces, open, places, readAhead } = this;
     const trunks = [...this.trunks.all].map(({ trunk }) => trunk);
     const sum = (counts: readonly number[]) => counts.reduce((all, count) => all + count, 0);
     return leftoversOf({
@@ -105,8 +108,9 @@ export class Clients {
       'clients of gateways': [...open].filter(({ gateway }) => gateway !== null).length,
       links: sum(trunks.map(({ linkCount }) => Math.max(0, linkCount - 1))),
       'borrowed bytes': sum(trunks.map(({ sender }) => sender.borrowedBytes)),
-      bytes: limits.usedBytes,
-      'heap bytes': limits.usedHeapBytes,
+      bytes: ledger.usedBytes,
+      'bytes of objects': ledger.objectBytes,
+      uploads: ledger.uploads.size,
       'postponed reads': this.replyRoom.size,
       'links in the queue of sessions': this.sessionQueue.size,
       'bytes to read ahead': readAhead.reservedBytes,
@@ -161,11 +165,11 @@ export class Clients {
   private admit(connection: ClientConnection): void {
     this.node.stats.accepted++;
     this.open.add(connection);
-    this.limits.entered(connection);
+    this.lingering.entered(connection);
   }
 
   private acceptBeyondLimit(connection: ClientConnection, origin: Origin): StreamHandlers {
-    const { limits, memberPlaces, node, places } = this;
+    const { lingering, memberPlaces, node, places } = this;
     const handlers = memberPlaces.examine(connection, node.view.members, (kind) => {
       if (kind === 'member') this.admit(connection);
       else if (kind === null || !this.tryPlace(connection, origin, kind)) {
@@ -173,7 +177,9 @@ export class Clients {
         connection.socket.refuse();
       }
     });
-    if (memberPlaces.undecided.size > Math.max(0, limits.refusalsLeft - places.borrowedSockets)) {
+    if (
+      memberPlaces.undecided.size > Math.max(0, lingering.refusalsLeft - places.borrowedSockets)
+    ) {
       node.stats.refused++;
       const [oldest] = memberPlaces.undecided.keys();
       oldest!.shed();
@@ -192,7 +198,7 @@ export class Clients {
     const accept = (link: Stream, trunk: Occupant) =>
       this.isListening ? this.accept(link, remote, profile, trunk) : null;
     const charge = (bytes: number) =>
-      bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
+      bytes === 0 ? this.ledger.left(former) : this.ledger.charge(former, bytes, 0, false);
     if (stream.lacksHeartbeats) this.trunks.warnOfProxy(remote.host);
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
   }
@@ -259,13 +265,12 @@ export class Clients {
       this.commandsOfClosed += connection.activity.commands;
       this.node.measurements.closed(connection);
     }
-    this.limits.left(connection);
+    this.ledger.left(connection);
+    this.lingering.left(connection);
     this.places.leave(connection);
     this.memberPlaces.left(connection);
     this.readAhead.release(connection);
-    this.largeRequests.release(connection);
     this.replyRoom.refuse(connection, withdrawn);
-    this.replyRoom.longReplies.left(connection);
     this.sessionQueue.left(connection);
     this.node.backups.letGo(connection);
     connection.socket.deferred?.abandon?.();
@@ -286,7 +291,7 @@ export class Clients {
   /** No turn will send the queued messages, so the streams get them now, as far as the memory allows. A
    *  subscriber with a cursor gets them from the next node. */
   private emptyQueues(): void {
-    let bytesLeft = this.limits.bytesMax - this.limits.usedBytes;
+    let bytesLeft = this.ledger.bytesMax - this.ledger.usedBytes;
     for (const { cursor, output, socket } of this.open) {
       const { queuedBytes } = output;
       if (queuedBytes === 0) continue;
@@ -304,8 +309,7 @@ export class Clients {
     this.emptyQueues();
     this.trunks.close();
     this.idle.setTimeout(0);
-    this.limits.close();
-    this.readAhead.close();
-    this.largeRequests.close();
+    this.ledger.close();
+    this.lingering.close();
   }
 }

@@ -1,20 +1,19 @@
 import type { Limits } from '../../base/limits.ts';
 import { loopSteps } from '../../base/long-loops.ts';
 import { REPLY_BYTES_PER_TURN } from '../../base/shares.ts';
+import type { Holder, Ledger } from '../../ledger/ledger.ts';
+import { TRANSFER_BYTES } from '../../ledger/rules.ts';
 import type { Address, Stream } from '../../platform/network.ts';
 import { MessageQueue, sliceBytesFor } from '../../protocol/fanout/message-queue.ts';
 import {
   type SharedMessage,
-  SharedMessages,
+  type SharedMessages,
   sharedBytesMinOf,
 } from '../../protocol/fanout/shared-messages.ts';
 import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 
-/** The output that may be under way in one lane. Each link counts at least `LINK_BYTES_MIN`. */
+/** The output that may be under way in one lane. Each link counts at least `TRANSFER_BYTES`. */
 const MOVING_BYTES_MAX = 1024 * 1024;
-const LINK_BYTES_MIN = 64 * 1024;
-/** A link that has had no credit for this long no longer keeps others waiting. */
-const STUCK_MS = 1000;
 /** A stream may report no drain after a short write, so blocked ones are also checked this often. The
  *  interval doubles while none of them moves. */
 const CHECK_MS = 20;
@@ -22,7 +21,7 @@ const CHECK_MS_MAX = 320;
 /** Thousands of subscribers can block the thread for longer than an election timeout. */
 const STEPS_PER_SUBSCRIBER = 16;
 
-export interface Receiver {
+export interface Receiver extends Holder {
   readonly id: number;
   readonly remote: Address;
   /** The flush calls `send`, and causes another turn. */
@@ -30,10 +29,8 @@ export interface Receiver {
   shed(): void;
 }
 
-interface Transfer {
-  /** `LinkStream.writingBytes`, and since when it has had that value. */
-  writingBytes: number;
-  sinceMs: number;
+interface Memory extends Pick<Ledger<Receiver>, 'bytesMax' | 'isActive'> {
+  readonly messages: SharedMessages<Receiver>;
 }
 
 /** The subscribers of one trunk whose queues had about the same length when they began to wait. */
@@ -42,7 +39,7 @@ interface Lane {
   sentBytes: number;
   /** Their queues that wait for a turn, in order. */
   readonly waiting: Set<MessageQueue<Receiver>>;
-  readonly moving: Map<LinkStream, Transfer>;
+  readonly moving: Set<MessageQueue<Receiver>>;
 }
 
 /** Each class is four times as long as the one before it. */
@@ -56,8 +53,8 @@ const lengthClassOf = (bytes: number): number => (32 - Math.clz32(bytes / 4096))
  * waits only for those of a similar length, so that long messages don't hold up short ones.
  */
 export class Fanout {
-  readonly store: SharedMessages<Receiver> = new SharedMessages();
-  private readonly memory: { readonly bytesMax: number };
+  private readonly store: SharedMessages<Receiver>;
+  private readonly ledger: Memory;
   /** By trunk, and then by `lengthClassOf`. */
   private readonly lanes = new Map<unknown, Map<number, Lane>>();
   private readonly waiting = new Map<MessageQueue<Receiver>, Lane>();
@@ -72,10 +69,11 @@ export class Fanout {
   private checkAtMs = 0;
   private checkMs = CHECK_MS;
 
-  constructor(limits: Limits, memory: { readonly bytesMax: number }) {
+  constructor(limits: Limits, ledger: Memory) {
     this.copiedBytesMax = limits.clientPauseOutputBytes;
     this.sharedBytesMin = sharedBytesMinOf(limits);
-    this.memory = memory;
+    this.store = ledger.messages;
+    this.ledger = ledger;
   }
 
   /** Whether any queue waits. */
@@ -123,11 +121,11 @@ export class Fanout {
 
   /** Called when a queue has grown, or its stream may have drained. */
   send(queue: MessageQueue<Receiver>): void {
-    const { blocked, memory } = this;
+    const { blocked, ledger } = this;
     const { stream } = queue;
     loopSteps(STEPS_PER_SUBSCRIBER);
     if (!(stream instanceof LinkStream))
-      queue.sendSlices(sliceBytesFor(blocked.size, memory.bytesMax), memory.bytesMax);
+      queue.sendSlices(sliceBytesFor(blocked.size, ledger.bytesMax), ledger.bytesMax);
     else if (stream.bufferedBytes === 0) this.awaitTurn(queue, stream);
     if (queue.bytes > 0 && stream.bufferedBytes > 0) blocked.add(queue);
     else blocked.delete(queue);
@@ -137,7 +135,7 @@ export class Fanout {
     if (this.waiting.has(queue)) return;
     const lanes = this.lanes.get(carrier) ?? new Map<number, Lane>();
     const lengthClass = lengthClassOf(queue.bytes);
-    const lane = lanes.get(lengthClass) ?? { sentBytes: 0, waiting: new Set(), moving: new Map() };
+    const lane = lanes.get(lengthClass) ?? { sentBytes: 0, waiting: new Set(), moving: new Set() };
     this.lanes.set(carrier, lanes.set(lengthClass, lane));
     this.waiting.set(queue, lane);
     lane.waiting.add(queue);
@@ -158,7 +156,7 @@ export class Fanout {
     for (const [carrier, lanes] of this.lanes) {
       for (const [lengthClass, lane] of lanes) {
         const { sentBytes } = lane;
-        this.serve(lane, nowMs);
+        this.serve(lane);
         hasSent ||= lane.sentBytes > sentBytes;
         if (lane.waiting.size + lane.moving.size === 0) lanes.delete(lengthClass);
       }
@@ -177,16 +175,15 @@ export class Fanout {
   }
 
   /** Gives the next links their turns. A trunk takes the bytes only when it flushes. */
-  private serve(lane: Lane, nowMs: number): void {
+  private serve(lane: Lane): void {
     const { moving, waiting } = lane;
     let movingBytes = 0;
-    for (const [link, transfer] of moving) {
-      const { bufferedBytes, outflow, writingBytes } = link;
-      if (outflow.awaitsTurn || writingBytes !== transfer.writingBytes)
-        Object.assign(transfer, { writingBytes, sinceMs: nowMs });
-      const isStuck = outflow.isStalled || nowMs > transfer.sinceMs + STUCK_MS;
-      if (bufferedBytes === 0 || isStuck) moving.delete(link);
-      else movingBytes += Math.max(bufferedBytes, LINK_BYTES_MIN);
+    for (const queue of moving) {
+      const { bufferedBytes, outflow } = queue.stream as LinkStream;
+      // A link that lacks credit for its last few bytes isn't in the ledger.
+      const lacksCredit = !outflow.awaitsTurn && !this.ledger.isActive(queue.client);
+      if (bufferedBytes === 0 || outflow.isStalled || lacksCredit) moving.delete(queue);
+      else movingBytes += Math.max(bufferedBytes, TRANSFER_BYTES);
     }
     for (const queue of waiting) {
       if (movingBytes >= MOVING_BYTES_MAX || lane.sentBytes >= REPLY_BYTES_PER_TURN) return;
@@ -196,8 +193,8 @@ export class Fanout {
       lane.sentBytes += queue.sendWhole();
       queue.client.socket.flushLater();
       if (link.bufferedBytes === 0) continue;
-      moving.set(link, { writingBytes: link.writingBytes, sinceMs: nowMs });
-      movingBytes += Math.max(link.bufferedBytes, LINK_BYTES_MIN);
+      moving.add(queue);
+      movingBytes += Math.max(link.bufferedBytes, TRANSFER_BYTES);
     }
   }
 

@@ -4,11 +4,9 @@ import { HEAP } from '../requests/heap-use.ts';
 /** The most bytes that a compiled pattern takes for each of its characters (kv/commands/glob.ts). */
 const COMPILED_BYTES = 20;
 
-const heapBytesOf = (kind: SubscriptionKind, name: string): number =>
-  kind === 'pattern' ? HEAP.pattern + 2 * name.length : HEAP.channel + name.length;
-
-const bytesOf = (kind: SubscriptionKind, name: string): number =>
-  kind === 'pattern' ? COMPILED_BYTES * name.length : name.length;
+/** The memory of one subscription. */
+export const subscriptionBytes = (kind: SubscriptionKind, { length }: string): number =>
+  kind === 'pattern' ? HEAP.pattern + (2 + COMPILED_BYTES) * length : HEAP.channel + 2 * length;
 
 /** The subscriptions of one client. Only `Subscriptions` changes them. */
 export class Subscribed {
@@ -17,10 +15,8 @@ export class Subscribed {
     pattern: new Set(),
     shard: new Set(),
   };
-  /** The memory that the names and compiled patterns use. */
-  bytes = 0;
-  /** What these subscriptions take of the JavaScript heap. */
-  heapBytes = 0;
+  /** Their memory. */
+  heldBytes = 0;
 
   /**
    * Adds a subscription.
@@ -29,8 +25,7 @@ export class Subscribed {
   add(kind: SubscriptionKind, name: string): boolean {
     if (this.sets[kind].has(name)) return false;
     this.sets[kind].add(name);
-    this.bytes += bytesOf(kind, name);
-    this.heapBytes += heapBytesOf(kind, name);
+    this.heldBytes += subscriptionBytes(kind, name);
     return true;
   }
 
@@ -40,8 +35,7 @@ export class Subscribed {
    */
   delete(kind: SubscriptionKind, name: string): boolean {
     if (!this.sets[kind].delete(name)) return false;
-    this.bytes -= bytesOf(kind, name);
-    this.heapBytes -= heapBytesOf(kind, name);
+    this.heldBytes -= subscriptionBytes(kind, name);
     return true;
   }
 
@@ -58,6 +52,6 @@ export class Subscribed {
   }
 
   get isEmpty(): boolean {
-    return this.heapBytes === 0;
+    return this.heldBytes === 0;
   }
 }

@@ -15,6 +15,9 @@ export const HEAP = {
   awaitedKey: 704,
   channel: 384,
   pattern: 896,
+  /** An idle connection with TLS, most of which is outside the heap, and an idle link of a gateway. */
+  socket: 40 * 1024,
+  link: 8 * 1024,
 } as const;
 
 /** The part of the heap that all clients together may use. Commands and scripts need the rest. */

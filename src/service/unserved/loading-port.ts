@@ -1,7 +1,7 @@
 import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Limits } from '../../base/limits.ts';
-import { MemoryAccount } from '../../base/memory-account.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
+import { Book } from '../../ledger/book.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { tryAgain } from '../../protocol/errors.ts';
@@ -20,12 +20,11 @@ export class LoadingPort {
   private readonly reason: () => string;
   private readonly streams = new Set<Stream>();
   private readonly knowCodes = new WeakSet<Stream>();
-  private readonly memory: MemoryAccount<Stream>;
+  private readonly memory = new Book<Stream>();
 
   constructor(limits: Limits, reason: () => string) {
     this.limits = limits;
     this.reason = reason;
-    this.memory = new MemoryAccount(limits.clientStrangersBytesMax);
   }
 
   readonly accept = (stream: Stream): StreamHandlers => {
@@ -70,7 +69,7 @@ export class LoadingPort {
     if (isTold) stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(commands)));
     else if (commands > 0) stream.end();
     memory.set(stream, parser.heldBytes + stream.bufferedBytes);
-    while (memory.isExceeded) this.drop(memory.greediest!);
+    while (memory.bytes > this.limits.clientStrangersBytesMax) this.drop(memory.greediest!);
   }
 
   private drop(stream: Stream): void {

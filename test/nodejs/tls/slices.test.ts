@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextPass } from 'node:timers/promises';
-import { connect } from 'node:tls';
+import { connect, TLSSocket } from 'node:tls';
 import type { Stream } from '../../../src/platform/network.ts';
 import { MessageQueue, writeSlices } from '../../../src/protocol/fanout/message-queue.ts';
 import { SharedMessages } from '../../../src/protocol/fanout/shared-messages.ts';
@@ -27,7 +27,7 @@ async function subscriber(t: TestContext) {
     client.destroy();
     server.stream.destroy();
   });
-  return { queue: new MessageQueue(null, server.stream, new SharedMessages()), server };
+  return { queue: new MessageQueue(null, server.stream, new SharedMessages()), client, server };
 }
 
 test('a subscriber without a bridge keeps up with more than a slice in each pass', async (t) => {
@@ -59,4 +59,23 @@ test('short slices follow each other without a timer', async (t) => {
   assert.equal(sentBytes, SLICE_BYTES);
   queue.add(MESSAGE.subarray(sentBytes));
   await until(() => queue.bytes === 0, 'the last slice');
+});
+
+test('long writes reach TLS in slices, in order and without waiting for passes of the loop', async (t) => {
+  const { client, server } = await subscriber(t);
+  const { mock } = t.mock.method(TLSSocket.prototype, 'write');
+  const pieces = [300 * KIB, 5, 70 * KIB, 9].map((length, at) => Buffer.alloc(length, at + 1));
+  const received: Buffer[] = [];
+  client.on('data', (chunk: Buffer) => received.push(chunk));
+  for (const piece of pieces) {
+    server.stream.write(piece);
+    server.stream.flush();
+  }
+  server.stream.end();
+  await nextPass();
+  await nextPass();
+  const lengths = mock.calls.map(({ arguments: [bytes] }) => bytes!.length);
+  assert.ok(lengths.length > 4 && Math.max(...lengths) <= 64 * KIB, `${lengths}`);
+  await once(client, 'end');
+  assert.ok(Buffer.concat(received).equals(Buffer.concat(pieces)));
 });

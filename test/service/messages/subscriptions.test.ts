@@ -237,12 +237,15 @@ describe('a subscription', () => {
     const world = new World(1, 1);
     world.nodes[0]!.host = Object.assign(new NodeHost(), { heapBytesMax: 16_000 * KIB });
     world.startAll();
-    const client = world.client(world.elect());
+    const leader = world.elect();
+    const [client, other] = [world.client(leader), world.client(leader)];
     let count = 0;
-    for (; count < 100_000 && !client.closed; count += 100) {
+    for (; count < 100_000 && client.replies.at(-1)?.kind !== 'error'; count += 100) {
       client.send('SUBSCRIBE', ...Array.from({ length: 100 }, (_, i) => `channel ${count + i}`));
       world.run(5);
     }
-    assert.ok(client.closed && count > 5000, `${count} channels`);
+    assert.ok(count > 5000 && count < 11_000, `${count} channels`);
+    assert.match(other.ask('SUBSCRIBE', 'channel 0'), /subscribe/);
+    assert.equal(world.client(leader).ask('PUBLISH', 'channel 0', 'hello'), ':2');
   });
 });

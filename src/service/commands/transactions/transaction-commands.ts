@@ -18,7 +18,6 @@ import {
   errorCode,
   NO_ROOM_CODES,
   NOT_APPLIED_CODES,
-  transactionAborted,
   transactionRefused,
 } from '../../../protocol/errors.ts';
 import type { RequestWords } from '../../../protocol/resp/request-writer.ts';
@@ -210,7 +209,7 @@ export function execute(
     transaction.end();
     return transactionRefused(forbidden);
   }
-  const { hasMissedKeys, hasScriptAfterRefusal, heapBytes, queue } = transaction;
+  const { abortError, hasMissedKeys, hasScriptAfterRefusal, heapBytes, queue } = transaction;
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
   const guards = transaction.guardsFrom(connection.settings.database);
   transaction.end();
@@ -235,7 +234,7 @@ export function execute(
     );
     return null;
   }
-  if (isAborted) return transactionAborted;
+  if (isAborted) return abortError;
   if (hasMissedKeys && session !== null) {
     const convert = (reply: Reply) =>
       isCancellation(reply) ? NULL_ARRAY : resultOf(reply, hasLocal ? null : queue, false);

@@ -1,50 +1,48 @@
+import { ENTERED_BYTES_MIN } from '../../../ledger/rules.ts';
 import type { ClientConnection } from '../client-connection.ts';
 import type { ClientInput } from '../client-input.ts';
-import type { ClientLimits } from './client-limits.ts';
+import type { Clients } from '../clients.ts';
 
-/** A connection that uses less memory than this isn't counted against the limit of all clients. */
-const CHARGED_BYTES_MIN = 4096;
-
-/** Adds up the memory of one connection, and reports each change to the limits of all clients. */
+/** Adds up the memory of one connection, and enters each change in the ledger. */
 export class MemoryCharge {
   private readonly connection: ClientConnection;
-  private readonly limits: ClientLimits;
-  private isUnauthenticated = true;
+  private readonly clients: Pick<Clients, 'ledger' | 'lingering'>;
+  private isStranger = true;
   private bytes = 0;
-  private heapBytes = 0;
+  private objectBytes = 0;
 
-  constructor(connection: ClientConnection, limits: ClientLimits) {
+  constructor(connection: ClientConnection, clients: Pick<Clients, 'ledger' | 'lingering'>) {
     this.connection = connection;
-    this.limits = limits;
+    this.clients = clients;
   }
 
-  /** Called for each command that runs. The first one ends the stricter limits for unauthenticated
-   *  connections. */
+  /** Called for each command that runs. The first one ends the stricter limits for strangers. */
   spoke(): void {
-    if (!this.isUnauthenticated) return;
-    this.isUnauthenticated = false;
-    this.limits.spoke(this.connection);
+    if (!this.isStranger) return;
+    this.isStranger = false;
+    this.clients.lingering.spoke(this.connection);
+    this.clients.ledger.spoke(this.connection);
   }
 
   /** May disconnect any client, including this one. */
   update(input: ClientInput): void {
-    const { dispatcher, output, requester, socket, subscribed, transaction } = this.connection;
+    const { connection, isStranger } = this;
+    const { dispatcher, output, requester, socket, subscribed, transaction } = connection;
     const waitingBytes = dispatcher.next.bytes + (socket.deferred?.bytes ?? 0);
-    const commandBytes =
-      input.heldBytes + waitingBytes + transaction.heldBytes + requester.postponedBytes;
-    const used = commandBytes + subscribed.bytes + output.ownBytes;
-    const usedHeap =
+    const used = input.heldBytes + waitingBytes + requester.postponedBytes + output.ownBytes;
+    const objects =
       input.heapBytes +
       dispatcher.heapBytes +
-      transaction.heapBytes +
-      subscribed.heapBytes +
+      transaction.heldBytes +
+      subscribed.heldBytes +
       output.heapBytes;
-    const bytes = used < CHARGED_BYTES_MIN && !this.isUnauthenticated ? 0 : used;
-    const heapBytes = usedHeap < CHARGED_BYTES_MIN ? 0 : usedHeap;
+    const bytes = used < ENTERED_BYTES_MIN && !isStranger ? 0 : used;
+    const objectBytes = objects < ENTERED_BYTES_MIN ? 0 : objects;
     // Shared messages can grow while the client's own memory doesn't.
-    if (bytes === this.bytes && heapBytes === this.heapBytes && output.queuedBytes === 0) return;
+    if (bytes === this.bytes && objectBytes === this.objectBytes && output.queuedBytes === 0)
+      return;
     this.bytes = bytes;
-    this.heapBytes = heapBytes;
-    this.limits.charge(this.connection, bytes, heapBytes);
+    this.objectBytes = objectBytes;
+    this.clients.ledger.charge(connection, bytes, objectBytes, isStranger);
   }
 }

@@ -1,21 +1,10 @@
-import type { Timer } from '../../../platform/clock.ts';
+import { CROWDED_SHARE, TRANSFER_BYTES } from '../../../ledger/rules.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { ClientConnection } from '../client-connection.ts';
-import type { ClientLimits } from './client-limits.ts';
+import type { NodeLedger } from './node-ledger.ts';
 
 /** The share of `clientsBytesMax` that the backlog of one client may take. */
 const BACKLOG_SHARE = 1 / 4;
-/** No backlog grows while the clients use more than this share of `ClientLimits.bytesMax`. */
-const CROWDED_SHARE = 3 / 4;
-/** The most that one read from a socket returns. */
-const READ_BYTES = 64 * 1024;
-const CHECK_MS = 100;
-
-interface Stall {
-  readonly sinceMs: number;
-  /** `ClientOutput.progress` at that time. */
-  readonly progress: number;
-}
 
 /**
  * Decides how much input a node buffers for clients that write before they read.
@@ -31,35 +20,34 @@ interface Stall {
  */
 export class ReadAhead {
   private readonly options: NodeOptions;
-  private readonly memory: ClientLimits;
+  private readonly ledger: NodeLedger;
   /** The length that each backlog may have after its next read. */
   private readonly reserved = new Map<ClientConnection, number>();
   reservedBytes = 0;
-  private readonly stalls = new Map<ClientConnection, Stall>();
-  private timer: Timer | null = null;
+  private readonly stalled = new Set<ClientConnection>();
 
-  constructor(options: NodeOptions, memory: ClientLimits) {
+  constructor(options: NodeOptions, ledger: NodeLedger) {
     this.options = options;
-    this.memory = memory;
+    this.ledger = ledger;
   }
 
   private get bytesMax(): number {
     const usualBytes = BACKLOG_SHARE * this.options.limits.clientsBytesMax;
     // All backlogs together may take twice as much.
-    return Math.floor(Math.min(usualBytes, (CROWDED_SHARE / 2) * this.memory.bytesMax));
+    return Math.floor(Math.min(usualBytes, (CROWDED_SHARE / 2) * this.ledger.bytesMax));
   }
 
   /** Reserves memory for one more read into a backlog of this length.
    *  @returns false if the connection must stop reading. It is resumed when it may ask again. */
   reserve(connection: ClientConnection, bytes: number): boolean {
     if (bytes < this.bytesMax && this.hasRoomFor(connection)) {
-      this.reservedBytes += bytes + READ_BYTES - this.reservedBy(connection);
-      this.reserved.set(connection, bytes + READ_BYTES);
-      this.stalls.delete(connection);
+      this.reservedBytes += bytes + TRANSFER_BYTES - this.reservedBy(connection);
+      this.reserved.set(connection, bytes + TRANSFER_BYTES);
+      this.stalled.delete(connection);
       return true;
     }
-    if (!this.stalls.has(connection)) this.beginStall(connection);
-    this.checkLater();
+    this.stalled.add(connection);
+    this.ledger.checkLater();
     return false;
   }
 
@@ -67,11 +55,7 @@ export class ReadAhead {
   release(connection: ClientConnection): void {
     this.reservedBytes -= this.reservedBy(connection);
     this.reserved.delete(connection);
-    this.stalls.delete(connection);
-  }
-
-  close(): void {
-    this.timer?.cancel();
+    this.stalled.delete(connection);
   }
 
   private reservedBy(connection: ClientConnection): number {
@@ -81,37 +65,20 @@ export class ReadAhead {
   private hasRoomFor(connection: ClientConnection): boolean {
     return (
       connection.permissions !== null &&
-      this.reservedBytes - this.reservedBy(connection) <= this.bytesMax + READ_BYTES &&
-      this.memory.usedBytes <= CROWDED_SHARE * this.memory.bytesMax
+      this.reservedBytes - this.reservedBy(connection) <= this.bytesMax + TRANSFER_BYTES &&
+      this.ledger.usedBytes <= CROWDED_SHARE * this.ledger.bytesMax
     );
   }
 
-  private beginStall(connection: ClientConnection): void {
-    const { progress } = connection.output;
-    this.stalls.set(connection, { sinceMs: this.options.clock.now(), progress });
-  }
-
-  private checkLater(): void {
-    const { clock } = this.options;
-    this.timer ??= clock.timer(clock.now() + CHECK_MS, () => {
-      this.timer = null;
-      this.check();
-      if (this.stalls.size > 0) this.checkLater();
-    });
-  }
-
-  /** Resumes the stalled clients that have room, and disconnects the stuck ones. The longest backlog
-   *  comes first, because its end may make room for the others. */
-  private check(): void {
-    const { clock, limits } = this.options;
-    const stalled = [...this.stalls.keys()].sort((a, b) => this.reservedBy(b) - this.reservedBy(a));
-    for (const connection of stalled) {
-      if (!connection.socket.isOutputFull) this.stalls.delete(connection);
+  /** Resumes the stalled clients that have room, and disconnects those that have been stuck for too long.
+   *  The longest backlog comes first, because its end may make room for the others. */
+  check(): void {
+    const { ledger, stalled } = this;
+    for (const connection of [...stalled].sort((a, b) => this.reservedBy(b) - this.reservedBy(a))) {
+      if (!connection.socket.isOutputFull) stalled.delete(connection);
       if (this.hasRoomFor(connection)) connection.socket.resume();
-      const stall = this.stalls.get(connection);
-      if (stall === undefined) continue;
-      if (connection.output.progress !== stall.progress) this.beginStall(connection);
-      else if (clock.now() - stall.sinceMs >= limits.clientStuckMs) this.disconnect(connection);
+      const isOverdue = ledger.idleMsOf(connection) >= this.options.limits.clientStuckMs;
+      if (isOverdue && stalled.has(connection)) this.disconnect(connection);
     }
   }
 

@@ -3,9 +3,11 @@ import { Queue } from '../../../base/queue.ts';
 import type { Reply } from '../../../base/replies/reply.ts';
 import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../../base/shares.ts';
 import { roughReplyBytes } from '../../../kv/commands/reply-size.ts';
+import type { Holder, Ledger } from '../../../ledger/ledger.ts';
+import { Line } from '../../../ledger/line.ts';
+import { CHECK_MS } from '../../../ledger/rules.ts';
 import type { Services } from '../../caller/client.ts';
 import type { Request } from '../../requests/request.ts';
-import { type ClientsMemory, LongReplies, type Receiver } from './long-replies.ts';
 
 /*
  * A short read can have a reply of megabytes, and its length is unknown until it has run. So a node
@@ -16,21 +18,20 @@ import { type ClientsMemory, LongReplies, type Receiver } from './long-replies.t
  * `index`: the state has every entry up to the read's own, and only committed ones. The client's order
  * holds too, because all its unanswered commands are such reads, and no further one starts meanwhile.
  *
- * A long reply waits for memory, and so does the read after it in its pipeline. They go in the order of
- * their arrival, and gateways and hosts take turns. long-replies.ts decides when there is room.
+ * A long reply waits for memory, and so does the read after it in its pipeline. The ledger decides when
+ * there is room.
  */
 
 /** A pipeline of ordinary replies stays below this multiple of `clientPauseOutputBytes`. */
 const BEHIND_FACTOR = 2;
-/** While reads wait for memory, the room is checked this often. */
-const CHECK_MS = 50;
 
 type Node = Services<'router' | 'slowLog'> & { readonly turns: { soon(): void } };
 
-interface Connection extends Receiver {
-  readonly output: Receiver['output'] & { exceeds(bytes: number): boolean };
+interface Connection extends Holder {
+  readonly output: { exceeds(bytes: number): boolean };
   readonly requester: { hasPostponed: boolean };
-  readonly socket: Receiver['socket'] & {
+  readonly socket: {
+    readonly isStalled: boolean;
     readonly isOutputFull: boolean;
     readonly source: unknown;
   };
@@ -41,27 +42,29 @@ interface Backlog {
   readonly connection: Connection;
   readonly requests: Queue<Request>;
   awaits: 'turn' | 'client' | 'memory';
-  /** Whether the next reply is taken to be long, because it was in a first try, or the last one was. */
-  isLong: boolean;
+  /** The expected length of the next reply, from a first try or the last reply; 0 unless it is long. */
+  longBytes: number;
 }
 
 /** Keeps the postponed reads of all clients, and runs them. */
 export class ReplyRoom {
-  readonly longReplies: LongReplies;
   private readonly node: Node;
+  private readonly ledger: Pick<Ledger<Connection>, 'began' | 'isScarce' | 'mayBegin'>;
   private readonly backlogs = new Map<Connection, Backlog>();
   /** The backlogs that await a turn of the node. */
   private readonly ready = new Set<Backlog>();
-  /** Those that await memory, by their gateway or host. The first of the first source is next. */
-  private readonly waiting = new Map<unknown, Set<Backlog>>();
+  /** Those that await memory. */
+  private readonly waiting = new Line<Backlog>();
   private checkAtMs = Number.POSITIVE_INFINITY;
   /** What this turn may still spend. */
   private bytesLeft = 0;
   private workMax = 0;
+  /** The long replies that were written since `run`. */
+  private writtenBytes = 0;
 
-  constructor(node: Node, memory: ClientsMemory) {
+  constructor(node: Node, ledger: ReplyRoom['ledger']) {
     this.node = node;
-    this.longReplies = new LongReplies(memory);
+    this.ledger = ledger;
   }
 
   /** The number of clients with postponed reads. */
@@ -79,17 +82,22 @@ export class ReplyRoom {
   isShortFor({ output, socket }: Connection): boolean {
     const behindBytes = BEHIND_FACTOR * this.node.limits.clientPauseOutputBytes;
     const isClientBehind = output.exceeds(behindBytes) || socket.isStalled;
-    return isClientBehind || !this.hasFreeRoom || this.longReplies.areMany;
+    if (isClientBehind || this.writtenBytes > REPLY_BYTES_PER_TURN) return true;
+    return this.waiting.size > 0 || this.ledger.isScarce;
   }
 
-  private get hasFreeRoom(): boolean {
-    return this.waiting.size === 0 && this.longReplies.hasRoom;
+  wroteLong(connection: Connection, bytes: number): void {
+    this.writtenBytes += bytes;
+    this.ledger.began(connection, connection.socket.source);
   }
+
+  private readonly fits = ({ connection, longBytes }: Backlog): boolean =>
+    this.ledger.mayBegin(connection.socket.source, longBytes);
 
   postpone(connection: Connection, request: Request): void {
     let backlog = this.backlogs.get(connection);
     if (backlog === undefined) {
-      backlog = { connection, requests: new Queue(), awaits: 'turn', isLong: false };
+      backlog = { connection, requests: new Queue(), awaits: 'turn', longBytes: 0 };
       this.backlogs.set(connection, backlog);
       connection.requester.hasPostponed = true;
       this.ready.add(backlog);
@@ -122,8 +130,8 @@ export class ReplyRoom {
 
   /** Runs the reads whose replies can be sent, up to the limits of one turn. */
   run(nowMs: number): void {
-    const { longReplies, node, ready, waiting } = this;
-    longReplies.check(nowMs);
+    const { node, ready, waiting } = this;
+    this.writtenBytes = 0;
     if (ready.size + waiting.size === 0) return;
     this.checkAtMs = nowMs + CHECK_MS;
     node.slowLog.begin(false);
@@ -131,9 +139,12 @@ export class ReplyRoom {
     for (const backlog of ready) if (this.hasBudget) this.serve(backlog, nowMs, false);
     // Each kind has a budget of its own, so that neither starves the other.
     this.renewBudget();
-    while (waiting.size > 0 && longReplies.hasRoom && this.hasBudget)
-      this.serve(this.nextWaiting(), nowMs, true);
-    if (ready.size > 0 || (waiting.size > 0 && longReplies.hasRoom)) node.turns.soon();
+    while (this.hasBudget) {
+      const next = waiting.take(this.fits);
+      if (next === null) break;
+      this.serve(next, nowMs, true);
+    }
+    if (ready.size > 0 || (waiting.size > 0 && !this.hasBudget)) node.turns.soon();
   }
 
   private renewBudget(): void {
@@ -145,22 +156,14 @@ export class ReplyRoom {
     return this.bytesLeft > 0 && this.node.machine.work <= this.workMax;
   }
 
-  /** Moves the first source to the end. @returns its oldest backlog */
-  private nextWaiting(): Backlog {
-    const { waiting } = this;
-    const [source, backlogs] = present(waiting.entries().next().value, 'a waiting source');
-    waiting.delete(source);
-    waiting.set(source, backlogs);
-    return present(backlogs.values().next().value, 'a waiting backlog');
-  }
-
   /** Runs a client's reads until one has to wait. @param isNext whether it may have one long reply */
   private serve(backlog: Backlog, nowMs: number, isNext: boolean): void {
     const { reads } = this.node.router;
     let hasTurn = isNext;
     const obstacle = (): Backlog['awaits'] | null => {
       if (isBehind(backlog)) return 'client';
-      return backlog.isLong && !hasTurn && !this.hasFreeRoom ? 'memory' : null;
+      if (backlog.longBytes === 0) return null;
+      return (hasTurn || this.waiting.size === 0) && this.fits(backlog) ? null : 'memory';
     };
     while (backlog.requests.length > 0) {
       const request = backlog.requests.at(0);
@@ -171,7 +174,7 @@ export class ReplyRoom {
           reply = reads.evaluate(request, reads.presentMs(nowMs));
           const bytes = reply === null ? 0 : roughReplyBytes(reply);
           this.bytesLeft -= bytes;
-          backlog.isLong = bytes > longReplyBytes(this.node);
+          backlog.longBytes = bytes > longReplyBytes(this.node) ? bytes : 0;
           awaits = obstacle();
         }
         if (awaits !== null) {
@@ -179,7 +182,7 @@ export class ReplyRoom {
           return;
         }
       }
-      hasTurn &&= !backlog.isLong;
+      hasTurn &&= backlog.longBytes === 0;
       reads.conclude(this.take(backlog), reply);
     }
   }
@@ -199,17 +202,13 @@ export class ReplyRoom {
   private await(backlog: Backlog, awaits: Backlog['awaits']): void {
     this.stopWaiting(backlog);
     backlog.awaits = awaits;
-    const { source } = backlog.connection.socket;
     if (awaits === 'turn') this.ready.add(backlog);
-    else if (awaits === 'memory')
-      this.waiting.set(source, (this.waiting.get(source) ?? new Set()).add(backlog));
+    else if (awaits === 'memory') this.waiting.join(backlog, backlog.connection.socket.source);
   }
 
   private stopWaiting(backlog: Backlog): void {
-    const { source } = backlog.connection.socket;
-    const ofSource = this.waiting.get(source);
     this.ready.delete(backlog);
-    if (ofSource?.delete(backlog) && ofSource.size === 0) this.waiting.delete(source);
+    this.waiting.leave(backlog);
   }
 }
 
@@ -218,5 +217,5 @@ export const longReplyBytes = ({ limits }: Services): number => limits.clientPau
 
 /** Whether the client has to read before its next reply is computed. A gateway stalls a link briefly in
  *  every long pipeline, so that delays only long replies. */
-const isBehind = ({ connection: { socket }, isLong }: Backlog): boolean =>
-  socket.isOutputFull || (isLong && socket.isStalled);
+const isBehind = ({ connection: { socket }, longBytes }: Backlog): boolean =>
+  socket.isOutputFull || (longBytes > 0 && socket.isStalled);

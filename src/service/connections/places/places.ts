@@ -9,6 +9,7 @@ import type { Clock } from '../../../platform/clock.ts';
  * 2. **No source takes the last places.** It gets another only while it holds less than four times what
  *    is still free. So beside one source that leaks, a second gets four fifths of `clientsMax`.
  * 3. **A connection without a login gives way** if that makes room for a new one.
+ * 4. **If the connections fill the memory,** a source may take only as many places as a host has extra.
  *
  * DKVS's own connections have a few *extra* places at each host. So a gateway's trunk and probe take no
  * place from its clients, and `dkvs status` works beside a program that leaks.
@@ -64,6 +65,8 @@ export class Places {
   /** The places that weren't found to be in use yet, in the order in which they give way. */
   private readonly doubtful = new Set<Place>();
   private sockets = 0;
+  /** Whether the memory is too full for more than this many sockets and links. */
+  fillsMemory: (sockets: number, links: number) => boolean = () => false;
 
   /** @param socketsMax the descriptors for clients, at least `clientsMax` */
   constructor(limits: Limits, clock: Clock, socketsMax: number = Number.POSITIVE_INFINITY) {
@@ -184,7 +187,10 @@ export class Places {
     let held = source.taken;
     let places = this.all.size;
     let { sockets } = this;
-    const hasPlace = () => held < source.placesMax && held < HELD_PER_FREE * (placesMax - places);
+    const heldMax = this.fillsMemory(sockets, places - sockets)
+      ? Math.min(EXTRA_PLACES, source.placesMax)
+      : source.placesMax;
+    const hasPlace = () => held < heldMax && held < HELD_PER_FREE * (placesMax - places);
     const hasSocket = () =>
       origin.trunk !== null ||
       sockets < clientsMax ||
@@ -194,7 +200,7 @@ export class Places {
       let passed = 0;
       for (const place of isOwn ? source.doubtful : this.doubtful) {
         if (hasPlace() && hasSocket()) return leaving;
-        if (passed === PASSED_MAX || (!isOwn && held >= source.placesMax)) break;
+        if (passed === PASSED_MAX || (!isOwn && held >= heldMax)) break;
         if (!isOwn && place.source === source) continue;
         const isSocket = place.origin.trunk === null;
         const helps = (isSocket || !hasPlace()) && place.occupant !== origin.trunk;

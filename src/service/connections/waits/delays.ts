@@ -40,6 +40,9 @@ export function delayOf(
   if (mayBeLate(client, spec)) return () => client.socket.mayBeReset;
   if (spec.name === 'select') return delayOfSelect(node, args[1]!, arrivedMs);
   if (!makesRequest(spec)) return null;
+  const { ledger } = node.clients;
+  const isQueued = client.transaction.isQueueing && spec.where !== 'connection';
+  if (isQueued && ledger.delaysTransaction(client)) return () => ledger.delaysTransaction(client);
   return delayOfRequest(node, spec, args, arrivedMs) ?? delayInSession(client, node, spec, args);
 }
 

@@ -22,7 +22,10 @@ export interface WaitingClient extends RequestingClient {
 export interface WaitingNode extends Services<'peerAuth' | 'router'> {
   readonly clock: Clock;
   readonly turns: ClientTurns;
-  readonly clients: { readonly sessionQueue: SessionQueue };
+  readonly clients: {
+    readonly sessionQueue: SessionQueue;
+    readonly ledger: { delaysTransaction(client: object): boolean };
+  };
 }
 
 /**

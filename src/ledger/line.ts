@@ -1,0 +1,44 @@
+/** Clients that wait for memory. Their sources, which are gateways and hosts, take turns. The clients of
+ *  one source go in the order of their arrival. */
+export class Line<Client> {
+  /** The next source is first. */
+  private readonly bySource = new Map<unknown, Set<Client>>();
+  private readonly sources = new Map<Client, unknown>();
+
+  get size(): number {
+    return this.sources.size;
+  }
+
+  has(client: Client): boolean {
+    return this.sources.has(client);
+  }
+
+  /** A client that is in the line keeps its place. */
+  join(client: Client, source: unknown): void {
+    if (this.has(client)) return;
+    this.sources.set(client, source);
+    this.bySource.set(source, (this.bySource.get(source) ?? new Set()).add(client));
+  }
+
+  leave(client: Client): void {
+    if (!this.has(client)) return;
+    const source = this.sources.get(client);
+    const clients = this.bySource.get(source)!;
+    this.sources.delete(client);
+    clients.delete(client);
+    if (clients.size === 0) this.bySource.delete(source);
+  }
+
+  /** Removes the next client that is first of its source and `mayGo`. @returns null if there is none */
+  take(mayGo: (client: Client) => boolean): Client | null {
+    for (const [source, clients] of this.bySource) {
+      const client = clients.values().next().value!;
+      if (!mayGo(client)) continue;
+      this.bySource.delete(source);
+      this.bySource.set(source, clients);
+      this.leave(client);
+      return client;
+    }
+    return null;
+  }
+}

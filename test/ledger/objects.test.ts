@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { SimMemory } from '../../src/sim/platform/memory.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { slow } from '../amount.ts';
+import { GatewayWorld, Program } from '../gateway/gateway-world.ts';
+
+/** Objects may take an eighth of this, while there is no data. */
+const LIMIT_BYTES = 4 * 2 ** 20;
+
+let serial = 0;
+const names = (count: number) => Array.from({ length: count }, () => `n${serial++}`).join(' ');
+
+for (const place of ['leader', 'gateway']) {
+  function start() {
+    const world = new GatewayWorld({
+      prepare({ nodes }) {
+        for (const node of nodes)
+          node.memory = Object.assign(new SimMemory(() => 0), { limit: LIMIT_BYTES });
+      },
+    });
+    const address = place === 'gateway' ? GATEWAY : world.leader!.place;
+    const programs = (count: number, ...lines: string[]) =>
+      Array.from({ length: count }, () => world.programAt(address, 'PING', ...lines));
+    const polite = world.programAt(address, `SUBSCRIBE ${names(1)}`);
+    const served = (program: Program = programs(1)[0]!) => {
+      program.pipeline(`WATCH ${names(20)}`, 'MULTI', 'SET k v', 'EXEC');
+      assert.equal(program.take(4), '+OK +OK +QUEUED [+OK]');
+      assert.equal(polite.closed, false);
+    };
+    return { world, programs, served };
+  }
+
+  describe(`when the memory for objects is full, at the ${place}`, { skip: slow }, () => {
+    it('a pool that forgets UNWATCH loses its watches, and runs no transaction unguarded', () => {
+      const { world, programs, served } = start();
+      const pool = programs(10, 'WATCH first', 'WATCH guarded');
+      for (let round = 0; round < 8; round++) {
+        for (const one of pool) assert.equal(one.call(`WATCH ${names(50)}`), '+OK');
+        world.run(300);
+        served();
+      }
+      const results = pool.map((one) => {
+        one.pipeline('MULTI', 'INCR count', 'EXEC');
+        return one.take(3);
+      });
+      const failed = results.filter((result) => result.endsWith('(nil)')).length;
+      assert.ok(failed >= 5, results.join('; '));
+      assert.equal(world.direct('INCR count'), `:${pool.length - failed + 1}`);
+      for (const one of pool) served(one);
+    });
+
+    it('transactions that stay open fail at EXEC, and nothing of them is applied', () => {
+      const { world, programs, served } = start();
+      const open = Array.from({ length: 12 }, () => {
+        const [one] = programs(1, 'MULTI', 'INCR count', ...Array(8).fill(`SADD s ${names(50)}`));
+        served();
+        return one!;
+      });
+      const results = open.map((one) => one.call('EXEC'));
+      const failed = results.filter((result) => /^-EXECABORT .* OOM /.test(result)).length;
+      assert.ok(failed >= 6, results.join('; '));
+      assert.equal(world.direct('INCR count'), `:${open.length - failed + 1}`);
+    });
+
+    it('long transactions that arrive together take turns, and none fails', () => {
+      const { world, programs } = start();
+      const all = programs(30);
+      for (const one of all) one.pipeline('MULTI');
+      const parts = new Map(all.map((one) => [one, 0]));
+      // Each sends the next part of its transaction when it has the reply to the last.
+      world.until(() => {
+        for (const [one, part] of parts) {
+          if (one.unread.length <= part) continue;
+          one.pipeline(part === 20 ? 'EXEC' : `SADD s ${'member '.repeat(8)}member`);
+          if (part === 20) parts.delete(one);
+          else parts.set(one, part + 1);
+        }
+        return parts.size === 0;
+      });
+      for (const one of all) assert.match(one.take(22), /QUEUED \[:\d( :0){19}\]$/);
+    });
+
+    it('a connection that subscribes to ever new channels is refused, and keeps its channels', () => {
+      const { world, programs, served } = start();
+      const [greedy] = programs(1, 'SUBSCRIBE first') as [Program];
+      let reply = '';
+      for (let count = 0; count < 2000 && !reply.startsWith('-'); count++)
+        reply = greedy.call(`SUBSCRIBE ${names(1)}`);
+      assert.match(reply, /^-OOM /);
+      served();
+      programs(1, `SUBSCRIBE ${names(1)}`);
+      world.direct('PUBLISH first hello');
+      assert.match(greedy.take(), /hello/);
+    });
+  });
+}
+
+it('a node without headroom refuses a host that leaks connections, and no other', {
+  skip: slow,
+}, () => {
+  const memory = Object.assign(new SimMemory(() => 0), { limit: LIMIT_BYTES });
+  const world = new GatewayWorld({
+    prepare({ nodes }) {
+      for (const node of nodes) node.memory = memory;
+    },
+  });
+  const open = (host: string) => new Program(world, host, world.leader!.place).call('PING');
+  for (let count = 0; count < 40; count++) assert.equal(open('leaker'), '+PONG');
+  memory.residentBytes = () => LIMIT_BYTES;
+  world.run(1000);
+  assert.match(open('leaker'), /max number of clients/);
+  assert.equal(open('other'), '+PONG');
+});
