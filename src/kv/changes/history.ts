@@ -233,7 +233,7 @@ export class History {
   recall(loan: Loan, value: Uint8Array | null): number {
     const { currentLoans: loans, isTooMuch } = this;
     const fits = value !== null && !isTooMuch && loans.copiedBytes + value.length <= this.bytesMax;
-    loans.recall(loan, fits ? value : null);
+    loans.recall(loan, fits ? value : null, this.spares);
     return fits ? value.length : 0;
   }
 
@@ -301,11 +301,10 @@ export class History {
   private dropFirst(): void {
     const [first] = this.blocks as [Block];
     const length = recordBytes(first.bytes, this.startAt);
-    if (codeAt(first.bytes, this.startAt) === LENT)
-      this.currentLoans.drop(
-        loanIdAt(first.bytes, valueAt(first.bytes, this.startAt)),
-        this.oldest,
-      );
+    if (codeAt(first.bytes, this.startAt) === LENT) {
+      const id = loanIdAt(first.bytes, valueAt(first.bytes, this.startAt));
+      this.currentLoans.drop(id, this.oldest, this.spares);
+    }
     this.recordedBytes -= length;
     this.startAt += length;
     if (this.startAt < first.end) return;

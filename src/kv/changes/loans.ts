@@ -1,6 +1,9 @@
 import { EMPTY_BYTES, readU64, writeU64 } from '../../base/bytes/bytes.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
+import { bytesOfClass, sizeClassOf } from '../memory/size-classes.ts';
+import type { SpareBuffers } from '../memory/spare-buffers.ts';
 import { murmur3 } from '../murmur3.ts';
+import { BLOCK_BYTES } from './history-block.ts';
 
 /*
  * A reader of the change feed gets the whole value after each edit of a string. But the history doesn't
@@ -63,6 +66,9 @@ export class Loans {
   /** The hashes of the chunks at the last `reread`. */
   private readonly hashes = new WeakMap<Uint8Array, number>();
 
+  /** The long chunks that no snapshot has seen, so that their memory can be used again. */
+  private readonly reusable = new WeakSet<Uint8Array>();
+
   get isEmpty(): boolean {
     return this.byId.size === 0;
   }
@@ -94,9 +100,20 @@ export class Loans {
   }
 
   /** @param value the key's value, which is about to change; null if it is lost */
-  recall(loan: Loan, value: Uint8Array | null): void {
+  recall(loan: Loan, value: Uint8Array | null, spares: SpareBuffers): void {
     const recalled = { ...loan, serial: RECALLED };
-    this.change(loan, value === null ? recalled : { ...recalled, chunk: chunkOf(recalled, value) });
+    const chunk =
+      value === null
+        ? EMPTY_BYTES
+        : chunkOf(recalled, value, this.allocate(HEAD_BYTES + value.length, spares));
+    this.change(loan, { ...recalled, chunk });
+  }
+
+  private allocate(length: number, spares: SpareBuffers): Uint8Array {
+    if (length < BLOCK_BYTES) return new Uint8Array(length);
+    const chunk = new Uint8Array(spares.take(bytesOfClass(sizeClassOf(length))), 0, length);
+    this.reusable.add(chunk);
+    return chunk;
   }
 
   /** The loans that aren't recalled, with the latest record first. @param database null for all */
@@ -147,9 +164,11 @@ export class Loans {
   }
 
   /** Notes that the history drops the records of a loan up to a revision. `renumber` must follow. */
-  drop(id: number, revision: number): void {
+  drop(id: number, revision: number, spares: SpareBuffers): void {
     const loan = this.byId.get(id);
-    if (loan !== undefined && loan.last <= revision) this.remove(loan);
+    if (loan === undefined || loan.last > revision) return;
+    this.remove(loan);
+    if (this.reusable.delete(loan.chunk)) spares.release(loan.chunk.buffer);
   }
 
   renumber(): void {
@@ -160,7 +179,9 @@ export class Loans {
 
   /** Hashes the copies again. It finds memory corruption in those that an earlier call has hashed. */
   *reread(findings: RereadFindings): Reread {
-    for (const { chunk } of [...this.byId.values()]) {
+    for (const id of [...this.byId.keys()]) {
+      // Entries are applied between two steps, and may have dropped the loan.
+      const chunk = this.byId.get(id)?.chunk ?? EMPTY_BYTES;
       if (chunk.length === 0) continue;
       const hash = murmur3(chunk, 0, chunk.length, 0);
       findings.compare(hash, this.hashes.get(chunk) ?? hash);
@@ -171,9 +192,12 @@ export class Loans {
 
   /** The chunks for a snapshot, which never change. */
   encode(): readonly Uint8Array[] {
+    for (const { chunk } of this.byId.values()) this.reusable.delete(chunk);
     return [...this.byId.values()]
       .sort((a, b) => a.id - b.id)
-      .map((loan) => (loan.chunk.length > 0 ? loan.chunk : chunkOf(loan, EMPTY_BYTES)));
+      .map((loan) =>
+        loan.chunk.length > 0 ? loan.chunk : chunkOf(loan, EMPTY_BYTES, new Uint8Array(HEAD_BYTES)),
+      );
   }
 
   /** Takes ownership of the chunks that `encode` returned. @returns null if they are malformed */
@@ -195,8 +219,11 @@ export function lentValue({ chunk, database, serial }: Loan, lender: Lender): Ui
   return chunk.length > 0 ? chunk.subarray(HEAD_BYTES) : null;
 }
 
-function chunkOf({ id, last, serial, database }: Loan, value: Uint8Array): Uint8Array {
-  const chunk = new Uint8Array(HEAD_BYTES + value.length);
+function chunkOf(
+  { id, last, serial, database }: Loan,
+  value: Uint8Array,
+  chunk: Uint8Array,
+): Uint8Array {
   writeU64(chunk, 0, id);
   writeU64(chunk, LAST_AT, last);
   writeU64(chunk, SERIAL_AT, serial);

@@ -111,6 +111,29 @@ describe('the history borrows long values', { skip: slow }, () => {
     assert.deepEqual(historyOf(kv).loans.encode(), []);
   });
 
+  it('the memory of a dropped copy is used again, unless a snapshot or the memory check reads it', () => {
+    const kv = machineWith([], 0);
+    const replace = (text: string) => {
+      for (let i = 0; i < 10; i++)
+        for (const line of [`SETRANGE log ${MB} x`, `SETRANGE log 0 ${text}`, 'DEL log'])
+          kv.run(line);
+    };
+    replace('old');
+    const findings = new RereadFindings();
+    const checks = () => historyOf(kv)['currentLoans'].reread(findings);
+    for (const _ of checks());
+    const interrupted = checks();
+    interrupted.next();
+    replace('new');
+    for (const _ of interrupted);
+    assert.equal(findings.count, 0);
+    const { changesBegin, lastApplied } = kv.machine;
+    const [snapshot, feed] = [kv.machine.beginSnapshot(), feedOf(kv, 'log', changesBegin)];
+    replace('later');
+    const restored = new TestMachine({}, restoreMachine(takeAll(snapshot), lastApplied));
+    assert.deepEqual(feedOf(restored, 'log', changesBegin), feed);
+  });
+
   it('the memory check finds a flipped bit in a copy', () => {
     const kv = machineWith(['log'], 5000);
     kv.run('DEL log');
