@@ -36,7 +36,7 @@ export const aclCommands = defineConnectionCommands([
     summary: 'Returns the logins and commands that this node has denied, the newest first.',
     syntax: 'ACL LOG [count | RESET]',
     remark:
-      'A node keeps 128 entries. A key is `(hidden)` unless the user may read it. The name of a ' +
+      'A node keeps 128 entries. A key or channel is `(hidden)` unless the user may read it. The name of a ' +
       "user that doesn't exist is `(unknown)`, because it may be a password.",
   },
   {

@@ -12,7 +12,7 @@ const BLOCK_BYTES = 16 * 1024;
 /**
  * One line of CLIENT LIST, with Redis's fields in its order. The memory includes what the client's gateway
  * holds for it. No connection has a descriptor to show, or a buffer of a fixed size: `fd` is -1, as for
- * Redis's own clients without a socket, and `qbuf-free` and `obl`, which libraries require, are 0.
+ * Redis's own clients without a socket, and the sizes of such buffers, which libraries require, are 0.
  * @param caller null if the line is kept for any reader
  */
 export function clientLine(
@@ -38,7 +38,7 @@ export function clientLine(
     `ssub=${subscribed.count('shard')} ` +
     `multi=${queued} watch=${transaction.guards.size} ` +
     `qbuf=${inBytes} qbuf-free=0 argv-mem=${pendingBytes} multi-mem=${transaction.queuedBytes} ` +
-    `obl=0 oll=${Math.ceil(outBytes / BLOCK_BYTES)} omem=${outBytes} tot-mem=${allBytes} ` +
+    `rbs=0 rbp=0 obl=0 oll=${Math.ceil(outBytes / BLOCK_BYTES)} omem=${outBytes} tot-mem=${allBytes} ` +
     `events=${outBytes > 0 ? 'rw' : 'r'} ` +
     `cmd=${activity.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${settings.tracking ? 0 : -1} ` +
     `resp=${client.protocol} ` +

@@ -34,6 +34,16 @@ describe('/metrics', () => {
     assert.match(text, /cluster="a\\"b\\\\c\\nd"/);
   });
 
+  it('has the errors by code, and the usual codes from the start', () => {
+    const info = new Map([
+      ['total_error_replies', '7'],
+      ['errorstat_NOSCRIPT', 'count=7'],
+    ]);
+    const text = metricsText([{ name: 'n1', status: new NodeStatus(STATUS), info }]);
+    assert.match(text, /^dkvs_errors_total{node="n1",code="NOSCRIPT"} 7$/m);
+    assert.match(text, /^dkvs_errors_total{node="n1",code="NOPERM"} 0$/m);
+  });
+
   it('names only counters _total', () => {
     for (const { name, type } of metrics)
       assert.equal(name.endsWith('_total'), type === 'counter', name);

@@ -45,7 +45,7 @@ describe('ACL LOG', () => {
     ]);
     assert.match(ask(admin, 'ACL LOG 1'), /\$client-info \$id=\d+ .* name=shop .* user=ann /);
     assert.match(ask(admin, 'INFO stats'), /denied_auth:2\s+\S+cmd:3\s+\S+key:4\s+\S+channel:1/);
-    assert.equal(logOf(ann)[1], '2 key lua (hidden) ann');
+    assert.doesNotMatch(logOf(ann).join(), /b:\d|gossip/);
     assert.equal(ask(admin, 'ACL LOG RESET', 'ACL LOG'), '[]');
   });
 

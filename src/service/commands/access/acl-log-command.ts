@@ -25,10 +25,12 @@ export const aclLog: ConnectionHandler<'aclLog'> = ({ permissions }, services, a
   return array(shown.map((entry) => entryReply(entry, permissions, services.view.wallMs)));
 };
 
-/** @param permissions those of the user who asks, who sees a key only with the permission to read it */
+/** @param permissions those of the user who asks, who sees only keys and channels that it may read */
 function entryReply(entry: AclLogEntry, permissions: Permissions | null, wallMs: number): Reply {
   const { object, reason } = entry;
-  const isHidden = reason === 'key' && permissions?.mayAccess(object, READ) !== true;
+  const isHidden =
+    (reason === 'key' && permissions?.mayAccess(object, READ) !== true) ||
+    (reason === 'channel' && permissions?.mayUseChannel(object) !== true);
   const fields: readonly (readonly [string, Reply])[] = [
     ['count', integer(entry.count)],
     ['reason', bulk(reason)],
