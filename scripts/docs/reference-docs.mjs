@@ -43,7 +43,7 @@ const FIXED_LIMITS = [
   ],
   [
     'PAGE_BYTES',
-    'The reply at which `XREAD`, `XREADGROUP` and `XAUTOCLAIM` leave the rest to the next call.',
+    'The reply at which `XREAD`, `XREADGROUP` and `XAUTOCLAIM` leave the rest to the next call. It is lower if the nodes have little free memory.',
     'kv',
   ],
   ['VOTERS_MAX', 'Voting members of a cluster.'],

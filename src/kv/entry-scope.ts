@@ -3,16 +3,18 @@ import { type Index, type Revision, revision } from '../base/log/ids.ts';
 import { Prng } from '../base/prng.ts';
 import type { ErrorReply, Reply } from '../base/replies/reply.ts';
 import type { Account } from './access/users.ts';
+import { WrittenKeys } from './allowance/written-keys.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import {
+  allowanceExceeded,
   memoryFull,
   outOfMemory,
-  ReplyTooLong,
   replyTooLong,
   tooMuchWork,
 } from './commands/errors.ts';
-import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
+import { isLongerThan, pageBytesOf } from './commands/reply-size.ts';
 import { CopyingUndo } from './earlier/copying-undo.ts';
+import { catchLimitErrors } from './limit-errors.ts';
 import type { Keyspace } from './memory/keyspace.ts';
 import { bytesWithMargin, firstPartEnd, marginEnd, Takings } from './memory-margin.ts';
 import { mix } from './murmur3.ts';
@@ -21,7 +23,6 @@ import { Borrower, repaid, totalOf, withLoan } from './overdrafts.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { allOf, fieldsOf, type Savepoint } from './savepoint.ts';
 import { microsecondsOf, nextScriptTime } from './script-time.ts';
-import { TooMuchWork } from './work.ts';
 
 /** Above `maxmemory`, a command has to be undone if it adds data. It is refused if the undo would have to
  *  keep more than this many bytes. */
@@ -54,12 +55,16 @@ export type CommandEntry = Pick<
   | 'runsScript'
   | 'runsTransaction'
   | 'writeLease'
+  | 'limitsAllGrowth'
+  | 'admitAddition'
   | 'takings'
   // For commands with long replies:
   | 'replyBudget'
   | 'mayFail'
   | 'isTooLong'
+  | 'pageBytes'
   | 'isPageFull'
+  | 'mayEndPage'
   // For code that runs other commands:
   | 'allOrNothing'
   | 'countLookups'
@@ -74,6 +79,7 @@ export type CommandEntry = Pick<
   | 'leasedBytes'
   | 'noteAllowOom'
   | 'heldBytes'
+  | 'writtenBytes'
   | 'flushPermissions'
   | 'takeScriptTime'
 >;
@@ -86,6 +92,7 @@ export class EntryScope {
   /** The savepoints of keys below feature level 9. */
   readonly copyingUndo = new CopyingUndo();
   readonly takings = new Takings();
+  readonly written: WrittenKeys;
   private readonly state: ReplicatedState;
   private readonly observers: Observers;
 
@@ -128,6 +135,7 @@ export class EntryScope {
   constructor(state: ReplicatedState, observers: Observers) {
     this.state = state;
     this.observers = observers;
+    this.written = new WrittenKeys(state.work.memory);
     this.currentKeyspace = state.databases.open(0);
     this.room = state.limits.replyBytesMax;
   }
@@ -144,7 +152,13 @@ export class EntryScope {
     this.allowsOom = false;
     this.unborrowedBefore = this.state.parts.overdrafts === null ? 0 : this.unborrowedBytes;
     this.updated.reset();
+    this.written.beginEntry();
     this.state.work.beginEntry();
+  }
+
+  /** Sets the memory that the entry may take (allowance/work-memory.ts). */
+  allow(bytes: number): void {
+    this.state.work.memory.bytesMax = bytes;
   }
 
   /** Gives the entry this revision, whether it changes keys or not. */
@@ -188,10 +202,17 @@ export class EntryScope {
     const reading = { timeMs, needsEntry: false };
     this.reading = reading;
     this.isAwaited = true;
+    this.held = 0;
+    this.written.beginEntry();
     this.state.work.beginEntry();
     const reply = expires ? this.state.databases.commons.at(timeMs, command) : command();
     this.reading = null;
     return reading.needsEntry ? null : reply;
+  }
+
+  /** Whether the current command runs without a log entry. */
+  get isRead(): boolean {
+    return this.reading !== null;
   }
 
   /** Call it before a change that a read-only command may cause.
@@ -273,11 +294,14 @@ export class EntryScope {
     const outerBudget = this.room;
     work.settle();
     if (work.isExhausted) return tooMuchWork;
+    const isInner = this.isInScript || this.isInTransaction;
+    if (!work.memory.beginCommand(isInner ? this.heldBytes + this.written.bytes : 0))
+      return allowanceExceeded(work.memory.bytesMax);
     const { count } = this.observers.publications;
     this.stage = 'preparing';
     work.mayStop();
     this.room = replyBudget;
-    let reply = catchLimitErrors(command);
+    let reply = catchLimitErrors(command, work.memory.bytesMax);
     if (this.mayFail && this.isTooLong(reply))
       reply = replyTooLong(this.state.limits.replyBytesMax);
     this.room = outerBudget;
@@ -316,10 +340,19 @@ export class EntryScope {
     return isLongerThan(reply, this.room, this.state.work);
   }
 
+  /** The length at which XREAD and similar commands leave the rest to their next call. */
+  get pageBytes(): number {
+    return pageBytesOf(this.state.work.memory.bytesMax);
+  }
+
   /** Whether a command that can leave the rest to its next call, such as XREAD, ends its reply at this
-   *  size. It doesn't in a transaction or script, whose next command might delete the rest. */
+   *  size. */
   isPageFull(bytes: number): boolean {
-    if (bytes <= PAGE_BYTES) return false;
+    return bytes > this.pageBytes && this.mayEndPage;
+  }
+
+  /** False in a transaction or script, whose next command might delete the rest of a reply. */
+  get mayEndPage(): boolean {
     return !this.state.rules.wholeTransactions || !(this.runsTransaction || this.runsScript);
   }
 
@@ -402,6 +435,21 @@ export class EntryScope {
     return bytes <= 0 || this.admit(hasTaken ? Borrower.Worker : script, bytes, limitBytes);
   }
 
+  /** Whether the nodes' memory is full, so that even commands that `maxmemory` doesn't stop must ask
+   *  `admitAddition`. */
+  get limitsAllGrowth(): boolean {
+    const { state } = this;
+    return state.dataBytes >= state.memoryLimitBytes && state.rules.boundedGrowth;
+  }
+
+  /** Decides whether such a command may add this much data. It must not fail afterwards. */
+  admitAddition(bytes: number, isWorker: boolean): boolean {
+    // While takings are watched, `admitGrowth` decides at the end of the entry.
+    if (bytes <= 0 || !this.limitsAllGrowth || this.takings.isWatching) return true;
+    const borrower = isWorker ? Borrower.Worker : Borrower.AllowOomScript;
+    return this.admit(borrower, bytes, this.state.memoryLimitBytes);
+  }
+
   /** Admits added bytes within the margin, or else as an overdraft. @returns false if neither has room */
   private admit(borrower: Borrower | null, bytes: number, limitBytes: number): boolean {
     const { state } = this;
@@ -422,6 +470,11 @@ export class EntryScope {
    *  nodes, with or without subscribers, so it can count against the memory of a script. */
   get heldBytes(): number {
     return this.held + this.state.databases.undoHeapBytes + this.copyingUndo.heapBytes;
+  }
+
+  /** About how much memory the entry's writes take, as long as they may be undone. */
+  get writtenBytes(): number {
+    return this.written.bytes;
   }
 
   // Savepoints.
@@ -538,14 +591,3 @@ export class EntryScope {
 }
 
 const isOutOfMemory = (reply: Reply): boolean => reply === outOfMemory || reply === memoryFull;
-
-/** Runs a command. If it throws because it exceeds a limit, the exception becomes its error reply. */
-function catchLimitErrors(command: () => Reply): Reply {
-  try {
-    return command();
-  } catch (error) {
-    if (error instanceof ReplyTooLong) return error.reply;
-    if (error instanceof TooMuchWork) return tooMuchWork;
-    throw error;
-  }
-}

@@ -38,6 +38,10 @@ export const partOfMargin = (maxmemory: number): number => marginOf(maxmemory) /
 export const firstPartEnd = (maxmemory: number): number => maxmemory + partOfMargin(maxmemory);
 export const marginEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory);
 
+/** The share of the margin that data of this size leaves free. */
+export const shareOfMarginLeft = (dataBytes: number, maxmemory: number): number =>
+  Math.max(0, marginEnd(maxmemory) - dataBytes) / marginOf(maxmemory);
+
 /** Tells whether a command takes jobs: whether it leaves a collection smaller than it has found it, or
  *  reads new entries for the group of a stream. */
 export class Takings {

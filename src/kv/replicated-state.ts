@@ -30,6 +30,7 @@ export interface ClusterState
     | 'databaseCount'
     | 'scriptStepsMax'
     | 'dataBytes'
+    | 'memoryLimitBytes'
     | 'isOutOfMemory'
     | 'outOfMemory'
   > {
@@ -122,6 +123,11 @@ export class ReplicatedState {
   /** The size of the data: see `Keyspace.dataBytes`. */
   get dataBytes(): number {
     return this.databases.dataBytes;
+  }
+
+  /** The entry's memory limit; Infinity if it has none. */
+  get memoryLimitBytes(): number {
+    return this.entryLimitBytes;
   }
 
   /** The lower of `maxmemory` and the entry's memory limit; Infinity if there is neither. */

@@ -81,6 +81,9 @@ const rules = {
   leaseWrites: true,
   /** When the nodes' memory is full, a script adds data only within its part of the margin. */
   boundedScripts: true,
+  /** When the nodes' memory is full, consumer groups, names of keys, loaded scripts and users grow only a
+   *  little (commands/streams/group-growth.ts). */
+  boundedGrowth: true,
   /** The error for the nodes' full memory doesn't name `maxmemory`. */
   fullMemoryError: true,
   /** Commands cost their measured work, and the work of an entry is limited (work.ts). */

@@ -1,6 +1,6 @@
 import { AssertionError, assert } from '../base/assert.ts';
 import { defaultLimits, type StateLimits } from '../base/limits.ts';
-import { ceilingOf, memoryLimitOf } from '../base/log/command-time.ts';
+import { allowanceOf, ceilingOf, memoryLimitOf } from '../base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import {
   decodeFeatureLevel,
@@ -46,6 +46,9 @@ import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import { StateView } from './state-view.ts';
 
+/** An entry may always take this many times its own length, because the leader has admitted that. */
+const OWN_LENGTH_FACTOR = 2;
+
 const MALFORMED = error('ERR malformed command in the log: nothing was changed');
 const permissionsChanged = error(
   'TRYAGAIN the rights of the user have changed meanwhile; nothing was applied',
@@ -59,6 +62,8 @@ const permissionsChanged = error(
  * It connects the owners of the state: docs/internals/applying.md has a table of them.
  */
 export class StateMachine extends StateView {
+  /** The memory that a read without an entry may take. It differs between nodes. */
+  readBytesMax: () => number = () => Number.POSITIVE_INFINITY;
   protected readonly state: ReplicatedState;
   protected readonly observers: Observers = new Observers();
   protected readonly context: CommandContext;
@@ -189,7 +194,14 @@ export class StateMachine extends StateView {
     const at = findOperation(record, ENTRY_HEADER_BYTES);
     if (typeof at === 'string' || this.hasDroppedKeys) return null;
     if (!this.admit(record)) return permissionsChanged;
-    return this.entry.read(timeMs, expires, () => this.execute(record, at));
+    return this.entry.read(timeMs, expires, () => {
+      this.allow(this.readBytesMax(), record);
+      return this.execute(record, at);
+    });
+  }
+
+  private allow(bytes: number, record: Uint8Array): void {
+    this.entry.allow(Math.floor(bytes) + OWN_LENGTH_FACTOR * record.length);
   }
 
   private applyCommand(record: Uint8Array, isAwaited: boolean): Reply {
@@ -305,6 +317,8 @@ export class StateMachine extends StateView {
     if (definition === undefined) return this.stopAtUnknown();
     const command = definition.encoding.read(definition.name, record, at + 1);
     if (command === null) return MALFORMED;
+    if (!this.entry.isRead)
+      this.allow(allowanceOf(record, ENTRY_HEADER_BYTES, state.dataBytes), record);
     const ceilingBytes = ceilingOf(record, ENTRY_HEADER_BYTES);
     return ceilingBytes !== Number.POSITIVE_INFINITY && mayOutgrow(definition, command, state.rules)
       ? belowCeiling(this.context, record, () => this.run(definition, command))

@@ -1,3 +1,5 @@
+import { ChangedPlaces } from './allowance/copied-blocks.ts';
+import { WorkMemory } from './allowance/work-memory.ts';
 import { COSTS, type Costs } from './costs.ts';
 
 /*
@@ -43,6 +45,8 @@ export class Work {
   /** The part of `total` that this node was able to avoid. */
   spared = 0;
   costs: Costs = COSTS;
+  readonly memory: WorkMemory = new WorkMemory();
+  readonly places: ChangedPlaces = new ChangedPlaces();
   /** The most work that one entry may do; Infinity below feature level 8. */
   private entryMax = NEVER;
   /** What the current entry has cost before the current command. */
@@ -75,6 +79,8 @@ export class Work {
     this.estimated = 0;
     this.measured = 0;
     this.heartbeatAt = HEARTBEAT_UNITS;
+    this.memory.beginEntry();
+    this.places.beginEntry();
   }
 
   /** Allows the command to be stopped: until `mustFinish`, `measure` throws if the entry exceeds its
@@ -85,6 +91,7 @@ export class Work {
 
   mustFinish(): void {
     this.stopAt = NEVER;
+    this.memory.mustFinish();
   }
 
   estimate(units: number): void {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { writeCeiling, writeMemoryLimit } from '../../src/base/log/command-time.ts';
+import { type Allowance, packAllowance } from '../../src/base/log/allowance.ts';
+import { writeAllowance, writeCeiling, writeMemoryLimit } from '../../src/base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryType, sealEntry } from '../../src/base/log/entry.ts';
 import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { index, term } from '../../src/base/log/ids.ts';
@@ -19,6 +20,7 @@ interface Envelope {
   readonly timeMs?: number;
   readonly ceilingBytes?: number;
   readonly memoryLimitBytes?: number;
+  readonly allowance?: Allowance;
   readonly session?: CommandSession;
   readonly user?: CommandUser;
 }
@@ -38,6 +40,8 @@ export function nextEntry(machine: StateMachine, line: string, envelope: Envelop
   writeCeiling(record, ENTRY_HEADER_BYTES, ceilingBytes);
   if (envelope.memoryLimitBytes !== undefined)
     writeMemoryLimit(record, ENTRY_HEADER_BYTES, envelope.memoryLimitBytes);
+  if (envelope.allowance !== undefined)
+    writeAllowance(record, ENTRY_HEADER_BYTES, packAllowance(envelope.allowance));
   return sealEntry(record, EntryType.Command, term(1), index(machine.lastApplied + 1));
 }
 

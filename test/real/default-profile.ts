@@ -25,6 +25,7 @@ export const IN_PRODUCTION: readonly string[] = [
   'real/health/memory-clients',
   'real/health/memory-loads',
   'real/health/memory-replay',
+  'real/health/memory-work',
   'real/server/client-heap',
   // Gateways.
   'real/gateway/',

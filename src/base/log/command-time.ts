@@ -1,4 +1,5 @@
 import { readU32, readU64, writeU64 } from '../bytes/bytes.ts';
+import { bytesOfClass } from './allowance.ts';
 
 /*
  * What the leader writes into the payload of a Command entry when it appends it: its time, and from level
@@ -11,6 +12,9 @@ import { readU32, readU64, writeU64 } from '../bytes/bytes.ts';
  *     with a ceiling      time, 48 bits · mantissa, 10 bits · exponent, 5 bits · 1
  *
  * From level 11, a flag of the payload says that the ceiling is the limit of the members' memory instead.
+ *
+ * From level 16, an entry with a ceiling may also have an allowance (allowance.ts). The class of its `bytes`
+ * is in the upper half of the flags. The time then has 44 bits, and the class of `bytesWhenFull` the next 4.
  */
 export const VERSION_WITH_TIME = 2;
 /** The payload version that has a user besides the time. */
@@ -19,7 +23,10 @@ export const VERSION_WITH_USER = 5;
 export const VERSION_WITH_SCOPE = 9;
 export const FLAGS_AT = 1;
 export const FLAG_MEMORY_LIMIT = 8;
+/** The flags that hold the class of an allowance. */
+export const ALLOWANCE_BITS = 0xf0;
 const TIME_AT = 2;
+const TIME_END_AT = TIME_AT + 5;
 const CEILING_AT = TIME_AT + 6;
 const HAS_CEILING = 0x80;
 const MANTISSA_BITS = 10;
@@ -38,19 +45,20 @@ const powerOfTwo = (exponent: number): number => (1 << exponent) >>> 0;
 export function timeOf(bytes: Uint8Array, at: number): number {
   if (!hasTime(bytes[at])) return 0;
   if (!hasCeiling(bytes, at)) return readU64(bytes, at + TIME_AT);
-  const high = bytes[at + TIME_AT + 4]! | (bytes[at + TIME_AT + 5]! << 8);
+  const last = bytes[at + TIME_END_AT]! & (hasAllowance(bytes, at) ? ~ALLOWANCE_BITS : 0xff);
+  const high = bytes[at + TIME_AT + 4]! | (last << 8);
   return readU32(bytes, at + TIME_AT) + high * 2 ** 32;
 }
 
 /**
- * Writes the leader's time into a command's payload, and removes any ceiling on the data. A payload of
+ * Writes the leader's time into a command's payload, and removes any ceiling and allowance. A payload of
  * version 1 stays unchanged.
  * @param at where the payload starts
  */
 export function writeTime(bytes: Uint8Array, at: number, timeMs: number): void {
   if (!hasTime(bytes[at])) return;
   writeU64(bytes, at + TIME_AT, timeMs);
-  bytes[at + FLAGS_AT]! &= ~FLAG_MEMORY_LIMIT;
+  bytes[at + FLAGS_AT]! &= ~(FLAG_MEMORY_LIMIT | ALLOWANCE_BITS);
 }
 
 /**
@@ -98,6 +106,32 @@ export function memoryLimitOf(bytes: Uint8Array, at: number): number {
   const isLimit = hasTime(bytes[at]) && (bytes[at + FLAGS_AT]! & FLAG_MEMORY_LIMIT) !== 0;
   return isLimit ? ceilingOf(bytes, at) : Number.POSITIVE_INFINITY;
 }
+
+/**
+ * Writes an allowance into a payload that has a ceiling. It needs feature level 16. It is left out if the
+ * time is after the year 2,526.
+ * @param packed from `packAllowance`
+ */
+export function writeAllowance(bytes: Uint8Array, at: number, packed: number): void {
+  if (!hasTime(bytes[at]) || !hasCeiling(bytes, at)) return;
+  if ((bytes[at + TIME_END_AT]! & ALLOWANCE_BITS) !== 0) return;
+  bytes[at + FLAGS_AT]! |= packed & ALLOWANCE_BITS;
+  bytes[at + TIME_END_AT]! |= packed << 4;
+}
+
+/**
+ * The memory that the command of a payload may take; Infinity if the payload has no allowance.
+ * @param dataBytes the size of the data before the command
+ */
+export function allowanceOf(bytes: Uint8Array, at: number, dataBytes: number): number {
+  if (!hasTime(bytes[at]) || !hasAllowance(bytes, at)) return Number.POSITIVE_INFINITY;
+  const spareBytes = Math.max(0, ceilingOf(bytes, at) - dataBytes);
+  const bytesWhenFull = bytesOfClass(bytes[at + TIME_END_AT]! >> 4);
+  return Math.min(bytesOfClass(bytes[at + FLAGS_AT]! >> 4), bytesWhenFull + spareBytes);
+}
+
+const hasAllowance = (bytes: Uint8Array, at: number): boolean =>
+  (bytes[at + FLAGS_AT]! & ALLOWANCE_BITS) !== 0;
 
 const hasTime = (version: number | undefined): boolean =>
   version === VERSION_WITH_TIME || version === VERSION_WITH_USER || version === VERSION_WITH_SCOPE;

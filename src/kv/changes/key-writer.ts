@@ -124,7 +124,10 @@ export class KeyWriter {
     const growth = keyspace.dataBytes - dataBytes;
     const bytes = change.keyTo - change.keyFrom + this.writtenBytes(change, growth);
     state.work.measureStored(bytes, growth, CHANGE_UNITS);
-    if (undo !== null) this.spendOnUndo(change, undo.bytes - keptBytes + Math.min(0, growth));
+    if (undo !== null) {
+      this.spendOnUndo(change, undo.bytes - keptBytes + Math.min(0, growth));
+      entry.written.note(change, keyspace.database, growth, undo.bytes - keptBytes);
+    }
     if (hasEvents) events.notifyChange(change, typeBefore);
     this.next.release();
   }

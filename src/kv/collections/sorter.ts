@@ -1,6 +1,7 @@
 import { shortLived } from '../../base/bytes/arena.ts';
 import { ByteWriter, copyBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { DOUBLE_BYTES, writeDouble } from '../../base/numbers/double.ts';
+import { ORDERED_FACTOR } from '../allowance/copied-blocks.ts';
 import type { BlockTree } from './block-tree.ts';
 import { Element, elementBytes, NO_EXPIRY, writeElementHead } from './element.ts';
 import type { ElementRange } from './element-range.ts';
@@ -101,6 +102,8 @@ export class Sorter {
         rank++;
       },
     );
+    for (const { bytes } of [...runs, last]) this.context.work.memory.drop(ORDERED_FACTOR * bytes);
+    this.runs = [];
     return builder.finish(sortBytes);
   }
 

@@ -1,5 +1,6 @@
 import { shortLived } from '../../base/bytes/arena.ts';
 import { copyBytes } from '../../base/bytes/bytes.ts';
+import { ORDERED_FACTOR } from '../allowance/copied-blocks.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { type Block, treeOver, weightOf } from './block.ts';
 import { BlockTree } from './block-tree.ts';
@@ -29,6 +30,7 @@ export class TreeBuilder {
   add(bytes: Uint8Array, from: number, to: number): void {
     const length = to - from;
     this.context.work.measure(ADD_UNITS + length / BYTES_PER_UNIT);
+    this.context.work.memory.build(ORDERED_FACTOR * length);
     this.bytes += length;
     if (this.length + length > BLOCK_BYTES) this.endBlock();
     if (length > BLOCK_BYTES) this.addBlock(bytes.slice(from, to), 1);

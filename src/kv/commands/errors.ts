@@ -1,3 +1,4 @@
+import { ALLOWANCE_LIMIT } from '../../base/log/allowance.ts';
 import { NOT_AN_INTEGER } from '../../base/numbers/int64.ts';
 import { type ErrorReply, error, limitError } from '../../base/replies/reply.ts';
 
@@ -139,10 +140,26 @@ export const tooMuchWork = limitError(
     'handle fewer elements in one command or transaction',
 );
 
+/** The error for a command that exceeds the allowance of its entry (allowance/work-memory.ts). */
+export const allowanceExceeded = (bytesMax: number): ErrorReply =>
+  limitError(
+    ALLOWANCE_LIMIT,
+    `OOM the command needs more than the ${bytesMax} bytes of memory that the nodes have free, and has ` +
+      'changed nothing: handle fewer elements in one command or transaction, or give the nodes more memory',
+  );
+
 export const replyTooLong = (bytesMax: number): ErrorReply =>
   limitError(
     'replyBytesMax',
     `ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`,
+  );
+
+/** It begins like `replyTooLong`, after which clients ask for shorter pages. */
+export const noMemoryForReply = (bytes: number): ErrorReply =>
+  limitError(
+    'replyBytesMax',
+    `ERR the reply would be longer than ${bytes} bytes, which is all that the nodes' free memory allows: ` +
+      'request fewer elements at once, or give the nodes more memory',
   );
 
 export const valuesTooLong = (bytesMax: number): ErrorReply =>
@@ -156,8 +173,8 @@ export class ReplyTooLong extends Error {
   override readonly name = 'ReplyTooLong';
   readonly reply: ErrorReply;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, replyFor: (bytes: number) => ErrorReply = replyTooLong) {
     super();
-    this.reply = replyTooLong(bytesMax);
+    this.reply = replyFor(bytesMax);
   }
 }

@@ -13,8 +13,8 @@ import { bulk, double, NULL, type Reply } from '../../base/replies/reply.ts';
 import type { Element } from '../collections/element.ts';
 import { ElementRange } from '../collections/element-range.ts';
 import type { CommandContext } from '../command-context.ts';
-import { ReplyTooLong } from './errors.ts';
-import type { ReplyMeasure } from './reply-size.ts';
+import { noMemoryForReply, ReplyTooLong } from './errors.ts';
+import { type ReplyMeasure, replyMemoryBytes } from './reply-size.ts';
 
 /** Above this size, a list is packed, so that it doesn't fill the heap. */
 const OBJECT_BYTES_MAX = 16 * 1024;
@@ -45,6 +45,9 @@ export class ReplyList {
   private readonly kind: ListKind;
   private readonly bytesMax: number;
   private readonly items: Reply[] = [];
+  private longestBytes = 0;
+  /** What the list has counted against the entry's allowance. */
+  private memoryBytes = 0;
   /** The buffer of the packed items; null while the items are still kept as objects. */
   private writer: ByteWriter | null = null;
 
@@ -160,7 +163,16 @@ export class ReplyList {
     this.bytes += itemBytes;
     this.check(this.bytes);
     this.state.work.measureBytes(itemBytes, ITEM_UNITS);
+    if (this.bytes > OBJECT_BYTES_MAX) this.takeMemory(itemBytes);
     return this.writer;
+  }
+
+  private takeMemory(itemBytes: number): void {
+    const before = this.memoryBytes;
+    if (itemBytes > this.longestBytes) this.longestBytes = itemBytes;
+    this.memoryBytes = replyMemoryBytes(this.bytes, this.longestBytes);
+    if (!this.state.work.memory.tryToTake(this.memoryBytes - before))
+      throw new ReplyTooLong(this.bytes - itemBytes, noMemoryForReply);
   }
 
   private check(bytes: number): void {

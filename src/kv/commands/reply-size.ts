@@ -1,4 +1,5 @@
 import { unreachable } from '../../base/assert.ts';
+import { ALLOWANCE_BYTES_MIN } from '../../base/log/allowance.ts';
 import { type ListKind, ReplyCursor } from '../../base/replies/packed-reply.ts';
 import type { PackedReply, Reply } from '../../base/replies/reply.ts';
 import type { Work } from '../work.ts';
@@ -11,6 +12,21 @@ import type { Work } from '../work.ts';
 
 /** The length at which XREAD and similar commands leave the rest to their next call. */
 export const PAGE_BYTES = 16 * 1024 * 1024;
+/** With its copies and its pending entries, a page takes up to this many times its length in memory. */
+const PAGE_FACTOR = 16;
+
+/** The length of a page for an entry with this allowance. */
+export const pageBytesOf = (allowedBytes: number): number =>
+  Math.min(PAGE_BYTES, allowedBytes / PAGE_FACTOR);
+export const PAGE_BYTES_MIN: number = pageBytesOf(ALLOWANCE_BYTES_MIN);
+
+/** The memory for each byte of a long reply, whose buffer is copied as it grows. */
+const BUFFER_FACTOR = 2;
+
+/** The memory that a reply of this length counts against the allowance. Its longest item is free, so that
+ *  any stored value can be read. */
+export const replyMemoryBytes = (bytes: number, longestBytes: number): number =>
+  BUFFER_FACTOR * (bytes - longestBytes);
 
 /** Measures a list item by item, while it is built. */
 export interface ReplyMeasure {

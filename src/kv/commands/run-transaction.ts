@@ -4,7 +4,7 @@ import { run } from './definition.ts';
 import { commandFailed, limitReached, outOfMemory, replyTooLong } from './errors.ts';
 import { HeldReplies } from './held-replies.ts';
 import { type AnyCommand, operationsByKind } from './registry.ts';
-import { RESP_MEASURE, replyBytes } from './reply-size.ts';
+import { RESP_MEASURE, replyBytes, replyMemoryBytes } from './reply-size.ts';
 
 /**
  * Runs the commands of a transaction. If one of them reaches a limit that Redis doesn't have, all are
@@ -17,11 +17,14 @@ export function runTransaction(
 ): Reply {
   const replies = new HeldReplies();
   let failure: ErrorReply | null = null;
+  const { memory } = state.work;
+  const { outerBytes } = memory;
   state.spend(commands.length);
   state.entry.attemptTransaction(() => {
     failure = runAll(state, commands, isAtomic, replies);
     return failure === null;
   });
+  memory.outerBytes = outerBytes;
   return failure ?? replies.finish();
 }
 
@@ -34,14 +37,19 @@ function runAll(
 ): ErrorReply | null {
   const { limits, work } = state;
   const { replyBudget } = state.entry;
+  const { outerBytes } = work.memory;
   let bytes = RESP_MEASURE.array(commands.length);
+  let longestBytes = 0;
   for (const command of commands) {
     const place = replies.length + 1;
     const reply = run(operationsByKind.get(command.kind)!, state, command, replyBudget - bytes);
     if (state.entry.isUndoTooLarge) return outOfMemory;
     if (reply.kind === 'error' && reply.limit !== undefined) return atLimit(commands, place, reply);
     if (reply.kind === 'error' && isAtomic) return commandFailed(place, reply);
-    bytes += replyBytes(reply, work);
+    const length = replyBytes(reply, work);
+    bytes += length;
+    longestBytes = Math.max(longestBytes, length);
+    work.memory.outerBytes = outerBytes + replyMemoryBytes(bytes, longestBytes);
     if (bytes > replyBudget) return atLimit(commands, place, replyTooLong(limits.replyBytesMax));
     replies.add(reply, bytes);
   }

@@ -19,7 +19,7 @@ import type { ScriptCall } from '../scripts/script-call.ts';
 import { type KeyPositions, NO_KEYS } from './command-info.ts';
 import { defineAlias, defineCommand } from './definition.ts';
 import { type FieldValues, fields } from './encoding.ts';
-import { notAnInteger, tooLong } from './errors.ts';
+import { memoryFull, notAnInteger, tooLong } from './errors.ts';
 import { isWord } from './keywords.ts';
 
 /** The commands that run and manage Lua scripts (lua/). Their error texts are those of Redis. */
@@ -29,6 +29,9 @@ const noScript = error('NOSCRIPT No matching script. Please use EVAL.');
 const tooManyKeys = error("ERR Number of keys can't be greater than number of args");
 const negativeKeys = error("ERR Number of keys can't be negative");
 const flushMode = error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+/** While the nodes' memory is full, workers can still load their scripts, up to this length in all. */
+const FULL_CACHE_BYTES = 4 * 2 ** 20;
+
 const cacheFull = limitError(
   'on loaded scripts',
   'ERR too many scripts are loaded: use SCRIPT FLUSH',
@@ -220,7 +223,10 @@ export const scriptLoad = defineCommand({
     const source = byteString(script);
     const sha = state.scriptEngine.check(source);
     if (typeof sha !== 'string') return sha;
-    return state.cluster.parts.scripts.load(sha, source) ? bulk(sha) : cacheFull;
+    const { scripts } = state.cluster.parts;
+    const isTooMuch = scripts.bytes > FULL_CACHE_BYTES && scripts.sourceOf(sha) === undefined;
+    if (isTooMuch && state.entry.limitsAllGrowth) return memoryFull;
+    return scripts.load(sha, source) ? bulk(sha) : cacheFull;
   },
 });
 

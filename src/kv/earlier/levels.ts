@@ -8,6 +8,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     feedsBeginWithPermission: false,
     wholeSetPops: false,
     editsCostTheirSize: false,
+    boundedGrowth: false,
     longOrderedReplies: false,
     loginAdvice: new Map(NEWEST_RULES.loginAdvice).set(
       'requirepass',

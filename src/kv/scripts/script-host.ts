@@ -75,7 +75,7 @@ function oversizedError(
 /** Ends a script whose command has reached a limit. In a transaction, not even `pcall` may hide that. */
 function stopAtLimit(reply: Reply): void {
   if (reply.kind === 'error' && reply.limit !== undefined)
-    throw new LimitExceeded(reply.limit, reply.text.replace(/^ERR /, ''));
+    throw new LimitExceeded(reply.limit, reply.text.replace(/^(ERR|OOM) /, ''));
 }
 
 /**
@@ -162,6 +162,7 @@ class ScriptHost implements ScriptEngine {
     this.bytesBefore = state.cluster.dataBytes - state.entry.leasedBytes;
     this.paidSteps = 0;
     const { keys, argv } = call;
+    const { memory } = state.work;
     const seed = this.nextSeed();
     let reply: Reply = error('ERR the script did not run');
     state.entry.attemptScript(() => {
@@ -171,6 +172,8 @@ class ScriptHost implements ScriptEngine {
         argv,
         seed,
         hostBytes: state.entry.heldBytes,
+        allowedBytes: memory.bytesMax,
+        outsideBytes: memory.outerBytes + state.entry.writtenBytes,
         isInTransaction: state.entry.runsTransaction,
       });
       state.spend(Math.max(0, result.steps - this.paidSteps) / STEPS_PER_UNIT);
@@ -227,15 +230,20 @@ class ScriptHost implements ScriptEngine {
   private execute(args: Uint8Array[], machine: Machine): Reply {
     const { state } = this;
     let reply = unknownCommand as Reply;
+    const { memory } = state.work;
+    const { outerBytes } = memory;
+    memory.outerBytes += machine.memory.ownBytes;
     const units = state.work.costOf(() => {
       reply = this.replyTo(args);
     });
+    memory.outerBytes = outerBytes;
     if (reply.kind === 'error') state.entry.noteScriptError(reply);
     if (state.entry.runsTransaction) stopAtLimit(reply);
     const steps = Math.ceil(units * STEPS_PER_UNIT);
     if (state.rules.scriptsPayOnce) this.paidSteps += steps;
     machine.step(COMMAND_STEPS + steps);
-    machine.memory.setHostBytes(state.entry.heldBytes);
+    machine.memory.setHostBytes(state.entry.heldBytes, outerBytes + state.entry.writtenBytes);
+    if (reply.kind === 'packed') machine.memory.setPassingBytes(memory.replyBytes);
     return reply;
   }
 

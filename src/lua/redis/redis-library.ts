@@ -49,7 +49,9 @@ export function redisLibrary(
     if (typeof args === 'string') return errorTable(machine, args);
     const reply = callCommand(args, machine);
     machine.memory.release(mark);
-    return new ReplyConverter(machine, settings.respVersion).convert(reply);
+    const value = new ReplyConverter(machine, settings.respVersion).convert(reply);
+    machine.memory.setPassingBytes(0);
+    return value;
   };
   return library(
     {

@@ -1,3 +1,4 @@
+import { ALLOWANCE_LIMIT } from '../../base/log/allowance.ts';
 import { oneLine } from '../../base/replies/one-line.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import { type ErrorReply, limitError } from '../../base/replies/reply.ts';
@@ -25,6 +26,9 @@ export interface ScriptArguments {
   /** The memory that the state machine holds for earlier commands of the same log entry. It counts
    *  towards the script's memory limit. */
   readonly hostBytes?: number;
+  /** The allowance of the entry, and what the entry has taken of it besides `hostBytes`. */
+  readonly allowedBytes?: number;
+  readonly outsideBytes?: number;
   readonly isInTransaction?: boolean;
 }
 
@@ -90,10 +94,8 @@ export class ScriptRunner {
     return compile(source, this.edition, this.limits);
   }
 
-  run(
-    script: Script,
-    { sha, keys, argv, seed, hostBytes = 0, isInTransaction = false }: ScriptArguments,
-  ): ScriptResult {
+  run(script: Script, input: ScriptArguments): ScriptResult {
+    const { sha, keys, argv, seed, hostBytes = 0, isInTransaction = false } = input;
     const { globals } = this.environment;
     const machine = new Machine(this.environment, this.limits, this.whileBusy);
     const { memory } = machine;
@@ -102,7 +104,8 @@ export class ScriptRunner {
     this.settings.respVersion = 2;
     let result: ScriptResult;
     try {
-      memory.setHostBytes(hostBytes);
+      memory.allow(input.allowedBytes ?? Number.POSITIVE_INFINITY);
+      memory.setHostBytes(hostBytes, input.outsideBytes);
       globals.set('KEYS', memory.hold(machine.newTable(keys.slice())));
       globals.set('ARGV', memory.hold(machine.newTable(argv.slice())));
       result = this.resultOf(run(script, machine), machine, sha);
@@ -146,7 +149,8 @@ function stopped(
   { line, steps }: Machine,
   sha: string,
 ): ScriptResult {
-  const reply = limitError(limit, `ERR ${reason}${place(sha, line)}`);
+  const code = limit === ALLOWANCE_LIMIT ? 'OOM' : 'ERR';
+  const reply = limitError(limit, `${code} ${reason}${place(sha, line)}`);
   return { reply, hasReturned: false, steps };
 }
 

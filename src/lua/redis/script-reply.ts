@@ -25,6 +25,8 @@ const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
  *  (base/replies/packed-reply.ts). */
 const OBJECT_ITEMS_MAX = 2048;
 const OBJECT_BYTES_MAX = 64 * 1024;
+/** The memory for each byte of a list, whose buffer is copied as it grows. */
+const BUFFER_FACTOR = 2;
 /** The length of the first buffer. A reply that stays packed has outgrown it. */
 const FIRST_BYTES = 1024;
 
@@ -46,6 +48,8 @@ export class ScriptReply {
   private readonly respVersion: RespVersion;
   private items = 0;
   private bytes = 0;
+  /** The length of the longest string. It exists already, so one copy of it is allowed for free. */
+  private longestBytes = 0;
   /** The total length of the errors and statuses in the reply. Older editions don't count them in the
    *  reply's size. */
   private lineBytes = 0;
@@ -114,6 +118,7 @@ export class ScriptReply {
 
   private text(kind: 'bulk' | 'verbatim', bytes: string): Reply {
     this.bytes += bytes.length;
+    this.longestBytes = Math.max(this.longestBytes, bytes.length);
     this.machine.work(bytes.length / STRING_BYTES_PER_STEP);
     return this.isTooLarge() ? TOO_LARGE : { kind, bytes };
   }
@@ -180,7 +185,11 @@ export class ScriptReply {
   }
 
   private isTooLarge(): boolean {
-    if (this.bytes <= RETURNED_BYTES_MAX) return false;
+    if (this.bytes <= OBJECT_BYTES_MAX) return false;
+    if (this.bytes <= RETURNED_BYTES_MAX) {
+      this.machine.memory.setPassingBytes(BUFFER_FACTOR * (this.bytes - this.longestBytes));
+      return false;
+    }
     if (this.machine.memory.isLimited) throw new LimitExceeded('replyBytesMax', REASON);
     return true;
   }

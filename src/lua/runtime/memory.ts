@@ -1,3 +1,4 @@
+import { ALLOWANCE_LIMIT } from '../../base/log/allowance.ts';
 import { BYTES_BETWEEN_COUNTS, HEAP, SLICE_LENGTH } from '../limits.ts';
 import { flatCopy, SHARED_LENGTH_MIN } from '../text/flat-copy.ts';
 import { JOINED_PARTS_MAX, joinMany } from '../text/slices.ts';
@@ -18,6 +19,8 @@ import type { Box, Closure, LuaValue, LuaValues } from './values.ts';
  * unfinished statements have computed. It runs only between two statements, so a library function
  * needn't hold what it is building.
  *
+ * An entry may have less memory to spare than that limit (`allow`). The count then runs more often.
+ *
  * A new library function has to get its strings from `own` or `join`, and its tables from
  * `Machine.newTable`. test/lua/memory.test.ts compares the sum with the real heap.
  */
@@ -32,6 +35,9 @@ export interface Variables {
 
 /** An item of the stack `held`. A number in it stands for this many reserved bytes. */
 type Held = Exclude<LuaValue, boolean | undefined> | LuaValues | Variables;
+
+/** Garbage may take this share of an allowance before the reachable memory is counted. */
+const GARBAGE_SHARE = 1 / 4;
 
 const EMPTY_PATTERN = /(?:)/;
 
@@ -50,11 +56,19 @@ export class Memory {
   private stringBytes = 0;
   private reservedBytes = 0;
   private hostBytes = 0;
+  /** The entry's allowance, and what the entry takes of it besides `bytes`. */
+  private allowedBytes = Number.POSITIVE_INFINITY;
+  private outsideBytes = 0;
+  private passingBytes = 0;
+  /** The highest value of `bytes` that exceeds no limit. */
+  private stopAt: number;
+  private bytesBetweenCounts = BYTES_BETWEEN_COUNTS;
   private bytesUntilCount: number;
   private counts = 0;
 
   constructor(bytesMax: number, heartbeat: Heartbeat) {
     this.bytesMax = bytesMax;
+    this.stopAt = bytesMax;
     this.isLimited = Number.isFinite(bytesMax);
     this.heartbeat = heartbeat;
     this.bytesUntilCount = this.isLimited ? BYTES_BETWEEN_COUNTS : Number.POSITIVE_INFINITY;
@@ -114,10 +128,33 @@ export class Memory {
     return left + right;
   }
 
-  /** Sets how much memory the state machine holds on behalf of the script, for example to undo its
-   *  writes. */
-  setHostBytes(bytes: number): void {
+  /** The memory of the script's own values, with the garbage since the last count. */
+  get ownBytes(): number {
+    return this.bytes - this.hostBytes;
+  }
+
+  /** Sets the allowance of the entry. Call it before the script runs. */
+  allow(bytes: number): void {
+    this.allowedBytes = bytes;
+    this.bytesBetweenCounts = Math.min(BYTES_BETWEEN_COUNTS, GARBAGE_SHARE * bytes);
+    if (this.isLimited) this.bytesUntilCount = this.bytesBetweenCounts;
+  }
+
+  /**
+   * Sets how much memory the state machine holds on behalf of the script.
+   * @param bytes its heap, for example for messages
+   * @param outsideBytes what counts only against the allowance, such as the script's writes
+   */
+  setHostBytes(bytes: number, outsideBytes = 0): void {
     this.hostBytes = bytes;
+    this.outsideBytes = outsideBytes;
+    this.setPassingBytes(this.passingBytes);
+  }
+
+  /** Sets the memory of a reply that is being converted. It counts only against the allowance. */
+  setPassingBytes(bytes: number): void {
+    this.passingBytes = bytes;
+    this.stopAt = Math.min(this.bytesMax, this.allowedBytes - this.outsideBytes - bytes);
     this.check();
   }
 
@@ -165,7 +202,7 @@ export class Memory {
   /** Recounts the reachable memory now. Call it only where every value that the script can still use is
    *  held. */
   count(): void {
-    this.bytesUntilCount = BYTES_BETWEEN_COUNTS;
+    this.bytesUntilCount = this.bytesBetweenCounts;
     const reached = new Reached(++this.counts, this.heartbeat);
     for (const held of this.held) reached.addHeld(held);
     reached.follow();
@@ -178,12 +215,21 @@ export class Memory {
   }
 
   private check(): void {
+    if (this.bytes > this.stopAt) this.stop();
+  }
+
+  private stop(): never {
     if (this.bytes > this.bytesMax) {
       throw new LimitExceeded(
         'memoryBytesMax',
         `the script uses more than ${this.bytesMax} bytes of memory`,
       );
     }
+    throw new LimitExceeded(
+      ALLOWANCE_LIMIT,
+      `the script needs more than the ${this.allowedBytes} bytes of memory that the nodes have free, and ` +
+        'has changed nothing: handle less data in one script, or give the nodes more memory',
+    );
   }
 }
 

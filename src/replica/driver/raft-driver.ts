@@ -43,6 +43,8 @@ import type { ReplicaLog, Service } from '../service.ts';
 import { SnapshotSchedule } from '../snapshots/snapshot-schedule.ts';
 import { GrowthLimit } from '../space/growth-limit.ts';
 import { MemoryLimit } from '../space/memory-limit.ts';
+import { workBytesOf } from '../space/work-allowance.ts';
+import { WorkGarbage } from '../space/work-garbage.ts';
 import { recoveredLevel } from '../start/recovered-level.ts';
 import { recoveredRaft } from '../start/recovered-raft.ts';
 import { ExpiryTicks } from '../time/expiry-ticks.ts';
@@ -85,6 +87,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   readonly expiryTicks: ExpiryTicks;
   private readonly preferred: PreferredLeader;
   private readonly memoryLimit: MemoryLimit;
+  private readonly garbage: WorkGarbage;
   readonly checks: StateChecks;
   readonly diskCheck: DiskCheck;
   private knownLeader: NodeId = NOBODY;
@@ -129,6 +132,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.preferred = new PreferredLeader(context, this.raft, service);
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
+    this.garbage = new WorkGarbage(options.memory ?? null, machine);
+    machine.readBytesMax = () =>
+      workBytesOf(context.memory.limitBytes, context.memory.headroomBytes);
     this.growth = new GrowthLimit(this.raft, context.headroom, machine);
     this.memoryLimit = new MemoryLimit(this.raft, context.memory);
     machine.whileBusy = () => {
@@ -165,7 +171,11 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (this.context.headroom.mustWait(record.length + uncommittedBytes, nowMs))
       return 'overloaded';
     stampTime(record, timeMs);
-    this.growth.stampCeiling(record, nowMs, this.memoryLimit.at(nowMs));
+    const { growth, memoryLimit } = this;
+    const memoryBytes = memoryLimit.at(nowMs);
+    growth.stampCeiling(record, nowMs, memoryBytes);
+    const { limitBytes } = this.context.memory;
+    growth.stampAllowance(record, memoryBytes, limitBytes, memoryLimit.headroomAt(nowMs));
     const outcome = raft.propose(EntryType.Command, record);
     if (outcome === 'overloaded') this.probe?.logFull();
     return outcome;
@@ -397,6 +407,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.applier.run(pause !== null && pause < last ? pause : last);
     this.service.work(nowMs);
     this.logTime.follow(nowMs);
+    this.garbage.commandsEnded();
     this.checks.limitMemory();
     // Committed entries that wait for a snapshot will be applied, so their requests must not time out.
     if (this.mustWait && this.context.machine.lastApplied < commitIndex)
@@ -411,6 +422,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** Called regularly while a command blocks this node, so that it doesn't count as a fault. */
   stillBusy(busyMs: number): void {
     this.sendHeartbeats();
+    this.garbage.busy(this.clock.now());
     this.service.stillBusy(this.clock.now());
     if (busyMs <= LONG_WORK_MS) return;
     this.deadlinePause.worked(this.clock.now());

@@ -1,4 +1,5 @@
-import { writeCeiling, writeMemoryLimit } from '../../base/log/command-time.ts';
+import { ALLOWANCE_LEVEL, packAllowance } from '../../base/log/allowance.ts';
+import { writeAllowance, writeCeiling, writeMemoryLimit } from '../../base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/log/ids.ts';
 import type { Reply } from '../../base/replies/reply.ts';
@@ -11,6 +12,7 @@ import { MemberReadings, type Reading, SILENT_AFTER_MS } from '../member-reading
 import { type DiskHeadroom, isShortOf, SPACE_FOR_DELETES } from './disk-headroom.ts';
 import { ballastBytes, mayShrink } from './may-shrink.ts';
 import { hasPop, RESERVE_SHARE, RecentPops } from './recent-pops.ts';
+import { allowanceFor } from './work-allowance.ts';
 
 const NONE: readonly NodeId[] = [];
 /** The available disk space of the members is computed again after this time. */
@@ -53,6 +55,8 @@ export class GrowthLimit {
   /** The largest size that the data may reach, and until when this cached value is valid. */
   private ceilingBytes = 0;
   private ceilingUntilMs = Number.NEGATIVE_INFINITY;
+  /** The last allowance, and the inputs from which it was computed. */
+  private readonly allowance = { packed: 0, headroomBytes: -1, memoryBytes: -1, ceilingBytes: -1 };
   /** Whether the data is too large for a majority of the disks, whether only deletes may enter the log,
    *  and until when these cached values are valid. */
   private isOutgrown = false;
@@ -145,9 +149,41 @@ export class GrowthLimit {
         this.machine.dataBytes + this.headroom.marginOn(this.likelyDiskBytes(nowMs));
       this.ceilingUntilMs = nowMs + MEASURE_MS;
     }
-    if (marginEnd(memoryBytes) < this.ceilingBytes)
+    if (this.isMemoryScarcer(memoryBytes))
       writeMemoryLimit(record, ENTRY_HEADER_BYTES, memoryBytes);
     else writeCeiling(record, ENTRY_HEADER_BYTES, Math.max(0, this.ceilingBytes));
+  }
+
+  private isMemoryScarcer(memoryBytes: number): boolean {
+    return marginEnd(memoryBytes) < this.ceilingBytes;
+  }
+
+  /**
+   * Writes into the record how much memory it may take while it runs (work-allowance.ts). Must follow
+   * `stampCeiling`, and get the same `memoryBytes`.
+   * @param limitBytes this node's memory limit
+   * @param headroomBytes the lowest headroom among the voters
+   */
+  stampAllowance(
+    record: Uint8Array,
+    memoryBytes: number,
+    limitBytes: number,
+    headroomBytes: number,
+  ): void {
+    const { allowance, ceilingBytes } = this;
+    if (headroomBytes === Number.POSITIVE_INFINITY) return;
+    if (this.raft.status.log.clusterLevel < ALLOWANCE_LEVEL) return;
+    const isKnown =
+      headroomBytes === allowance.headroomBytes &&
+      memoryBytes === allowance.memoryBytes &&
+      ceilingBytes === allowance.ceilingBytes;
+    if (!isKnown) {
+      const endBytes = this.isMemoryScarcer(memoryBytes) ? memoryBytes : ceilingBytes;
+      const spareBytes = endBytes - this.machine.dataBytes;
+      const packed = packAllowance(allowanceFor(limitBytes, headroomBytes, spareBytes));
+      Object.assign(allowance, { packed, headroomBytes, memoryBytes, ceilingBytes });
+    }
+    writeAllowance(record, ENTRY_HEADER_BYTES, allowance.packed);
   }
 
   /**

@@ -52,6 +52,10 @@ const KINDS: Readonly<Record<string, Kind>> = {
     text: /the script (?:uses|allocates) more than \d+ bytes/,
     advice: 'Handle less data in one script',
   },
+  allowance: {
+    text: /the (?:command|script) needs more than the \d+ bytes of memory that the nodes have free/,
+    advice: `${SPLIT}, or give the nodes more memory`,
+  },
   entryWorkMax: {
     text: /this would keep all nodes busy for too long/,
     advice: SPLIT,

@@ -4,7 +4,7 @@ import { unpack } from '../../base/replies/packed-reply.ts';
 import { integer, NULL, NULL_ARRAY, type Reply } from '../../base/replies/reply.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
-import { PAGE_BYTES, roughReplyBytes } from '../../kv/commands/reply-size.ts';
+import { PAGE_BYTES_MIN, roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { commandSlot } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
@@ -253,7 +253,7 @@ export class WaitingCommand implements Deferred, Requester, Waiter {
     const { command, lastIds, services } = this;
     const args = [...command.args];
     // A reply of about a full page may lack the last streams, which are then asked again.
-    const isCut = roughReplyBytes(found) > PAGE_BYTES / 2;
+    const isCut = roughReplyBytes(found) > PAGE_BYTES_MIN / 2;
     const ids = lastIdsFound(found);
     this.lastIds = lastIds.filter(({ at, key }) => {
       const id = ids.get(byteString(key));

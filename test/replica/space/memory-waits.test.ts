@@ -213,7 +213,9 @@ it('a node with little memory sends a reply that is longer than its reserve', {
   const { client, limitTo } = start();
   client.ask('SET', 'one', VALUE);
   limitTo(MIB);
-  assert.ok(client.ask('MGET', ...Array<string>(200).fill('one')).length > 3 * MIB);
+  const ask = (count: number) => client.ask('MGET', ...Array<string>(count).fill('one'));
+  assert.ok(ask(130).length > 1.9 * MIB);
+  assert.match(ask(200), /^-ERR the reply would be longer/, 'it exceeds the allowance for work');
 });
 
 it("a node that leads again doesn't use the reports of its earlier term", { skip: slow }, () => {

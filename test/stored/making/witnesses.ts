@@ -145,7 +145,11 @@ const inFullMemory =
   };
 
 /** The witnesses of these rules fill the nodes' memory, so the nodes should have little. */
-export const MEMORY_RULES: readonly (keyof Rules)[] = ['boundedScripts', 'fullMemoryError'];
+export const MEMORY_RULES: readonly (keyof Rules)[] = [
+  'boundedScripts',
+  'fullMemoryError',
+  'boundedGrowth',
+];
 
 export const WITNESSES: { readonly [Rule in keyof Rules]?: Witness } = {
   readingBitfields: asUser('+@all %R~bits ~@', replyTo('BITFIELD bits GET u8 0')),
@@ -224,6 +228,22 @@ export const WITNESSES: { readonly [Rule in keyof Rules]?: Witness } = {
       script(
         `local reply = redis.pcall('INCR', ARGV[1]) redis.call('DEL', ARGV[1]) ${STORE_REPLY}`,
         key,
+      ),
+    ),
+  ),
+  // A consumer may hold any number of pending entries.
+  boundedGrowth: after(
+    [
+      script("for i = 1, 4100 do redis.call('XADD', ARGV[1], i, 'f', 'v') end", '@'),
+      'XGROUP CREATE @ g 0',
+    ],
+    inFullMemory(
+      effectOf(
+        'XREADGROUP GROUP g c STREAMS @ >',
+        script(
+          `local reply = redis.call('XPENDING', ARGV[1], 'g')[1] redis.call('DEL', ARGV[1]) ${STORE_REPLY}`,
+          '@',
+        ),
       ),
     ),
   ),

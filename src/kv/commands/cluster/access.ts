@@ -25,8 +25,12 @@ import { rulesAt } from '../../earlier/levels.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
+import { memoryFull } from '../errors.ts';
 
 /** Commands that change users and their permissions (kv/access/). The error texts are those of Redis. */
+
+/** While the nodes' memory is full, an operator can still add users, up to this many in all. */
+const FULL_USERS_MAX = 256;
 
 const administration = {
   ...SETTING_USERS,
@@ -81,6 +85,9 @@ export const setUser = defineCommand({
   },
   apply(state, { name, rules }) {
     const texts = rules.map((rule) => byteString(rule));
+    const { accounts } = state.cluster.parts.users;
+    const isTooMuch = accounts.size >= FULL_USERS_MAX && !accounts.has(byteString(name));
+    if (isTooMuch && state.entry.limitsAllGrowth) return memoryFull;
     return allUsers(state).set(byteString(name), texts) ?? OK;
   },
 });

@@ -11,7 +11,7 @@ import { keyError } from '../checks.ts';
 import { TWO_KEYS } from '../command-info.ts';
 import { type CopyFields, defineCommand, defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
-import { noSuchKey, syntaxError } from '../errors.ts';
+import { memoryFull, noSuchKey, syntaxError } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { keyAndNewKey, oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
@@ -64,8 +64,7 @@ export const rename = defineCommand({
   opcode: 34,
   apply(state, { key, newKey }) {
     if (!state.keyspace.has(key)) return noSuchKey;
-    if (!bytesEqual(key, newKey)) renameKey(state, key, newKey);
-    return OK;
+    return bytesEqual(key, newKey) || renameKey(state, key, newKey) ? OK : memoryFull;
   },
 });
 
@@ -81,18 +80,21 @@ export const renamenx = defineCommand({
   apply(state, { key, newKey }) {
     if (!state.keyspace.has(key)) return noSuchKey;
     if (state.keyspace.has(newKey)) return integer(0);
-    renameKey(state, key, newKey);
-    return integer(1);
+    return renameKey(state, key, newKey) ? integer(1) : memoryFull;
   },
 });
 
-/** Renames a key. The new key gets the value and the expiry time of the old one. */
-function renameKey(state: CommandContext, key: Uint8Array, newKey: Uint8Array): void {
+/** Renames a key. The new key gets the value and the expiry time of the old one.
+ *  @returns false if the nodes have no memory for a longer name */
+function renameKey(state: CommandContext, key: Uint8Array, newKey: Uint8Array): boolean {
+  const isAdded = state.entry.limitsAllGrowth && !state.keyspace.has(newKey);
+  if (isAdded && !state.entry.admitAddition(newKey.length - key.length, false)) return false;
   const notify = () => {
     state.events.notify('g', 'rename_from', key);
     state.events.notify('g', 'rename_to', newKey);
   };
   state.move(key, (item) => putCopy(state, newKey, item, notify));
+  return true;
 }
 
 /** Gives a key the value and the expiry time of another. As in Redis, the key counts as new even if it is

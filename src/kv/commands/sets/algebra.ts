@@ -25,6 +25,8 @@ import { setOf } from './single-set.ts';
 
 /** The cost of looking at a member (kv/work.ts). */
 const MEMBER_UNITS = 0.5;
+/** The heap that a command takes for each set that it combines. */
+const SOURCE_BYTES = 1024;
 
 const algebra = { group: 'set', featureLevel: 7, exits: [], keys: ALL_KEYS } as const;
 const reading = { ...algebra, flags: ['readonly'], access: READ } as const;
@@ -50,10 +52,15 @@ function setsOf(
   // The parser refuses an empty list of keys, but a faulty leader could have logged one.
   if (keys.length === 0) return syntaxError;
   for (const key of keys) if (state.hasOtherType(key, ValueType.Set)) return wrongType;
+  takeSources(state, keys.length);
   const sets = keys.map((key) => setOf(state, key));
   spendOnSources(state, sets, MEMBER_UNITS);
   return sets;
 }
+
+/** Counts the memory for opening this many sets against the entry's allowance. */
+export const takeSources = (state: CommandContext, count: number): void =>
+  state.work.memory.take(SOURCE_BYTES * count);
 
 /** Estimates the cost of combining sets. Older builds charge for all members, even if the command looks
  *  at only a few of them. From feature level 8 on, the members that it looks at are measured instead. */

@@ -26,7 +26,7 @@ import { fields, type Pair } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { keysWithLimit } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
-import { spendOnSources } from '../sets/algebra.ts';
+import { spendOnSources, takeSources } from '../sets/algebra.ts';
 import { setOf } from '../sets/single-set.ts';
 import { replaceSortedSet } from './ranges.ts';
 import { parseScore } from './scores.ts';
@@ -131,6 +131,7 @@ function sourcesOf(state: CommandContext, pairs: readonly Pair[]): readonly Sour
       state.hasOtherType(key, ValueType.SortedSet) && state.hasOtherType(key, ValueType.Set),
   );
   if (isWrong) return wrongType;
+  takeSources(state, pairs.length);
   const sources = pairs.map((pair) => sourceOf(state, pair));
   spendOnSources(state, sources, MEMBER_UNITS);
   return sources;

@@ -25,7 +25,6 @@ import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { PAGE_BYTES } from '../reply-size.ts';
 import {
   entryReply,
   invalidId,
@@ -38,6 +37,7 @@ import {
   streamOf,
 } from './arguments.ts';
 import { findConsumer, redeliveryTo, storeGroup } from './consumers.ts';
+import { GroupGrowth, tooManyPending } from './group-growth.ts';
 
 /** Commands about pending entries: those that consumers have received but not acknowledged. */
 
@@ -264,6 +264,8 @@ export const xclaim = defineCommand({
     const time = Number(options.time);
     const wanted = !options.hasTime ? now : options.isIdleTime ? now - time : time;
     const deliveredMs = wanted < 0 || wanted > now ? now : wanted;
+    const growth = GroupGrowth.of(state);
+    let pendingRoom = growth?.noteConsumer(group, consumerName) ?? Number.POSITIVE_INFINITY;
     const consumer = findConsumer(state, key, group, consumerName);
     const claimed = new ReplyList(state, 'array');
     let bytes = 0;
@@ -281,12 +283,16 @@ export const xclaim = defineCommand({
       const reply = claim(state, stream, group, pending, onlyIds);
       if (reply === null) group.acknowledge(id);
       else {
+        if (before === undefined && --pendingRoom < 0) return tooManyPending;
+        if (before === undefined) growth?.notePending(1);
         claimed.add(reply);
         bytes += textBytes(reply);
         consumer.activeMs = now;
       }
     }
     group.saveConsumer(consumer);
+    const refusal = growth?.refusal() ?? null;
+    if (refusal !== null) return refusal;
     storeGroup(state, key, stream, group);
     return claimed.finish();
   },
@@ -346,6 +352,8 @@ export const xautoclaim = defineCommand({
     const stream = openStream(state, key);
     const group = stream.group(name);
     if (group === undefined) return noGroup(key, name);
+    const growth = GroupGrowth.of(state);
+    growth?.noteConsumer(group, consumerName);
     const consumer = findConsumer(state, key, group, consumerName);
     const { clockMs: now } = state;
     const claimed = new ReplyList(state, 'array');
@@ -355,7 +363,8 @@ export const xautoclaim = defineCommand({
     const redelivery = redeliveryTo({ state, stream, group, consumer }, onlyIds ? 0 : 1);
     for (const pending of redelivery.pendingFrom(start)) {
       const { id, deliveredMs } = pending;
-      const isDone = claimed.length + removed.length >= countMax || claimed.bytes > PAGE_BYTES;
+      const isDone =
+        claimed.length + removed.length >= countMax || claimed.bytes > state.entry.pageBytes;
       if (isDone || passed === countMax * ATTEMPTS_PER_ENTRY) {
         cursor = id;
         break;
@@ -378,6 +387,8 @@ export const xautoclaim = defineCommand({
     redelivery.finish();
     if (claimed.length > 0) consumer.activeMs = now;
     group.saveConsumer(consumer);
+    const refusal = growth?.refusal() ?? null;
+    if (refusal !== null) return refusal;
     storeGroup(state, key, stream, group);
     return array([bulk(formatId(cursor)), claimed.finish(), removed.finish()]);
   },

@@ -26,6 +26,7 @@ import { ReplyList } from '../reply-list.ts';
 import { entryReply, invalidId, isSign, openStream, streamOf } from './arguments.ts';
 import { findConsumer, type Reader, redeliveryTo, storeGroup } from './consumers.ts';
 import { addPackedEntry } from './entries-reply.ts';
+import { GroupGrowth, tooManyPending } from './group-growth.ts';
 import { parseRead, reading, streamKeys } from './read-options.ts';
 import { entriesAfter } from './reads.ts';
 
@@ -102,6 +103,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
   const found = new ReplyList(state, 'by-key');
   let bytes = 0;
   let claimsAfterMs = minIdleMs;
+  const growth = GroupGrowth.of(state);
   /** The streams that were read and are not stored yet. A key may be named several times. */
   const changed = new Map<string, { key: Uint8Array; stream: Stream; group: Group }>();
   for (const { key, value } of streams) {
@@ -109,6 +111,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     const keyText = byteString(key);
     const stream = changed.get(keyText)?.stream ?? openStream(state, key);
     const group = stream.group(name)!;
+    const pendingRoom = growth?.noteConsumer(group, command.consumer) ?? Number.POSITIVE_INFINITY;
     const consumer = findConsumer(state, key, group, command.consumer);
     const isNew = isSign(value, '>');
     // As in Redis, reading a stream from an ID instead of ">" turns CLAIM off for it and all later
@@ -116,10 +119,11 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     if (!isNew) claimsAfterMs = null;
     const reader = { state, stream, group, consumer };
     const entries = isNew
-      ? nextEntries(reader, command, claimsAfterMs)
+      ? nextEntries(reader, command, claimsAfterMs, pendingRoom, growth)
       : heldEntries(reader, parseId(value)!, countMax);
+    if (entries === null) return tooManyPending;
     if (isNew && entries.length > 0) consumer.activeMs = state.clockMs;
-    if (isNew) state.entry.takings.note(key, -entries.length);
+    if (isNew && growth?.isWorker !== false) state.entry.takings.note(key, -entries.length);
     group.saveConsumer(consumer);
     if (!isNew || entries.length > 0) {
       bytes += found.measure.array(entries.length) + entries.bytes;
@@ -130,6 +134,8 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     else storeGroup(state, key, stream, group);
   }
   const reply = found.length === 0 ? NULL_ARRAY : found.finish();
+  const refusal = growth?.refusal() ?? null;
+  if (refusal !== null) return refusal;
   for (const { key, stream, group } of changed.values()) storeGroup(state, key, stream, group);
   return reply;
 }
@@ -143,12 +149,18 @@ const claimReply = (entry: Element, idleMs = 0, deliveries = 0): Reply =>
     integer(deliveries),
   ]);
 
-/** Reads the entries that can be claimed, and then those that are new to the group. */
+/**
+ * Reads the entries that can be claimed, and then those that are new to the group.
+ * @param pendingRoom how many more pending entries the consumer may get
+ * @returns null if it may get none, although there are new entries
+ */
 function nextEntries(
   reader: Reader,
   { countMax, noAck }: GroupRead,
   minIdleMs: number | null,
-): ReplyList {
+  pendingRoom: number,
+  growth: GroupGrowth | null,
+): ReplyList | null {
   const { state, stream, group } = reader;
   const replies = ReplyList.ofStreamEntries(state);
   if (minIdleMs !== null) claimIdle(reader, replies, countMax, minIdleMs);
@@ -157,6 +169,12 @@ function nextEntries(
   const { from } = stream.range(group.lastId + 1n);
   for (const entry of entriesAfter(state, stream, group.lastId, countMax && countMax - claimed)) {
     if (state.entry.isPageFull(replies.bytes)) break;
+    if (!noAck && replies.length - claimed >= pendingRoom) {
+      const { mayEndPage } = state.entry;
+      if (mayEndPage && replies.length > 0) break;
+      // A script or transaction gets all entries or none.
+      if (pendingRoom === 0) return null;
+    }
     replies.add(minIdleMs === null ? entryReply(entry) : claimReply(entry));
   }
   const count = replies.length - claimed;
@@ -164,6 +182,7 @@ function nextEntries(
   const ids = stream.ids({ from, to: from + count });
   if (noAck) for (const id of ids) advance(counts, group, id);
   else group.deliverAll(firstDeliveries(reader, counts, ids), count, group.lastId);
+  if (!noAck) growth?.notePending(count);
   if (count > 0) group.save();
   return replies;
 }

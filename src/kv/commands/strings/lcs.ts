@@ -127,6 +127,7 @@ function matchesOf(state: CommandContext, a: Uint8Array, b: Uint8Array): readonl
 /** Fills the table of the dynamic program. A cell is 1 if the prefixes up to there have a longer common
  *  subsequence without the last byte of `a` than without that of `b`. */
 function longerWithout(state: CommandContext, a: Uint8Array, b: Uint8Array): Uint8Array {
+  state.work.memory.take((a.length + 2) * b.length);
   const steps = new Uint8Array(a.length * b.length);
   // The current row: the length of the longest common subsequence for each prefix of `b`.
   const lengths = new Uint16Array(b.length + 1);
