@@ -11,10 +11,6 @@ export const SILENT_MS = 1500;
 /** After this silence, a node also loses its relayed clients, which have to reconnect. */
 export const DEAD_MS = 5000;
 export const CONNECT_MS = 2000;
-/** A link is replaced if it is silent for this time while its node answers probes. A retry doubles it. */
-export const STUCK_MS = 5000;
-/** The slowest upload for which a link doesn't count as stuck. */
-export const UPLOAD_BYTES_PER_MS = 8;
 export const RETRY_PAUSE_MS = 10;
 export const RETRY_PAUSE_MAX_MS = 200;
 

@@ -5,7 +5,6 @@ import {
   RETRY_BUDGET_MS,
   RETRY_PAUSE_MAX_MS,
   RETRY_PAUSE_MS,
-  STUCK_MS,
 } from './constants.ts';
 
 /*
@@ -13,7 +12,6 @@ import {
  *
  *     after                                        the gateway
  *     ───────────────────────────────────────────  ─────────────────────────────────────────────
- *     STUCK_MS without a reply, except to probes   replaces the link, and doubles that time
  *     `graceMs` of an outage                       abandons a client that has closed its side
  *     HOPELESS_MS without a leader or a majority   makes a last attempt for every command
  *     HOPELESS_MS of TRYAGAIN from a working node  makes a last attempt for this client's commands
@@ -50,8 +48,6 @@ export const isOutOfRetries = (leaderlessMs: number, isHopeless: boolean): boole
 
 /** Decides when to give up on one client's current work. Any progress restarts its timeouts. */
 export class RetryBudget {
-  /** How long a link may be silent while its node answers probes. */
-  replyTimeoutMs: number = STUCK_MS;
   private readonly clock: Clock;
   /** When the work began or last made progress. */
   private renewedAtMs: number;
@@ -97,14 +93,9 @@ export class RetryBudget {
       nowMs - this.stalledAtMs > RETRY_BUDGET_MS || nowMs - this.declinedAtMs > HOPELESS_MS;
   }
 
-  /** Lets the current attempt wait at its node without a timeout. */
+  /** Called when the current attempt may wait for a key. */
   block(): void {
     this.blockedAtMs = this.clock.now();
-  }
-
-  /** Called when a link was replaced because of `replyTimeoutMs`. The command may simply be slow. */
-  timedOut(): void {
-    this.replyTimeoutMs *= 2;
   }
 
   /** Records an attempt that hasn't finished the work. @returns the pause after a failure */

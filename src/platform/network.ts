@@ -101,7 +101,11 @@ export interface Stream {
   /** Sends written bytes now, rather than when the current callback has returned. At a node, that
    *  works any number of times while the thread is blocked, except at the port for clients. */
   flush(): void;
-  /** Whether this is such a client's stream. A gateway asks for the other kind in its TLS handshake. */
+  /** From now on, `flush` also continues earlier writes for which the operating system had no room.
+   *  Otherwise, a blocked thread can send nothing after them. The stream must be open. */
+  keepSendingWhileBlocked?(): void;
+  /** Whether `flush` works only once while the thread is blocked. A gateway asks for the other kind of
+   *  stream in its TLS handshake. */
   readonly lacksHeartbeats?: boolean;
   /** Asks for `onDrain` when the flushed bytes have left, even if they are few. */
   requestDrain?(): void;

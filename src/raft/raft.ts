@@ -23,7 +23,7 @@ import { type ChangeRefusal, changeMembers, changeRefusal } from './membership-c
 import type { Message, PartialMessage } from './messages.ts';
 import { mayRunReadRounds, runReadRounds } from './reads.ts';
 import { stillFollowing } from './replication/append-entries.ts';
-import { handlePartialMessage } from './replication/receiving.ts';
+import { handleBusyLeader, handlePartialMessage } from './replication/receiving.ts';
 import { entriesRead, heartbeats, mayReplicate, replicate } from './replication/replicate.ts';
 import { becomeFollower } from './roles.ts';
 import {
@@ -111,6 +111,11 @@ export class Raft {
   receiving(nowMs: number, partial: PartialMessage): void {
     handlePartialMessage(this.changing, nowMs, partial);
     this.search.update(nowMs);
+  }
+
+  /** A peer has said, apart from its messages, that it leads and is busy. */
+  leaderIsBusy(nowMs: number, peer: NodeId): void {
+    handleBusyLeader(this.changing, nowMs, peer);
   }
 
   /**

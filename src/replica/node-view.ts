@@ -33,6 +33,8 @@ export interface NodeView {
   /** The last proof that requests are late because of work, not a fault. Their deadlines count from this
    *  time at the earliest (lateness/deadline-pause.ts). */
   readonly progressAtMs: number;
+  /** When this node last ran a long command or a backlog of commands. Waits for its state pause too. */
+  readonly ownWorkAtMs: number;
   /** When this node last stopped leading; Infinity while it leads, or if it never has. */
   readonly deposedAtMs: number;
   /** When a leader became known after there had been none. */

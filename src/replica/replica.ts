@@ -301,7 +301,7 @@ export class Replica {
           this.state.driver?.raft.receiving(clock.now(), partial);
           this.answerPeer();
         },
-        onBusy: (peer) => this.state.driver?.deadlinePause.heardBusy(peer, clock.now()),
+        onBusy: (peer) => this.state.driver?.heardBusy(peer),
         onConnected: (peer, incarnation, featureLevel) => {
           operatorLog.peerConnected(peer);
           this.view.stats.peerRefusals.delete(peer);

@@ -20,7 +20,7 @@ export interface ReplicaLog {
   };
   readonly growth: GrowthLimit;
   readonly yielding: { yieldIfLinksAreSlow(transferee: NodeId | null, nowMs: number): boolean };
-  readonly deadlinePause: { readonly progressAtMs: number };
+  readonly deadlinePause: { readonly progressAtMs: number; readonly ownWorkAtMs: number };
   /**
    * Appends a command to the log of this leader; the next turn sends it to the followers.
    * @param record unsealed (base/log/entry.ts)

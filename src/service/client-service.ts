@@ -13,6 +13,7 @@ import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { Cause, Listening, ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
+import { BusyNotices } from './connections/busy-notices.ts';
 import { NodeServices } from './connections/node-services.ts';
 import { Measurements } from './load/measurements.ts';
 import { CountEntries } from './messages/count-entries.ts';
@@ -41,6 +42,7 @@ export class ClientService implements Service {
   private readonly router: Router;
   private readonly node: NodeServices;
   private readonly openClusterNotice: OpenClusterNotice;
+  private readonly busyNotices: BusyNotices;
   /** The value of `Users.changes` when the permissions of all connections were last checked. */
   private usersChanges = 0;
   private databaseCount = 1;
@@ -63,6 +65,7 @@ export class ClientService implements Service {
     this.router = new Router(this.context, this.proposals);
     this.node = new NodeServices(this.context, this.router);
     this.openClusterNotice = new OpenClusterNotice(this.context);
+    this.busyNotices = new BusyNotices(view, this.node.clients.connections);
   }
 
   get address(): Address {
@@ -185,6 +188,7 @@ export class ClientService implements Service {
     if (subscriptions.hasPaused) turns.soon();
     if (traces.isActive) traces.endTurn();
     view.latencies.endTurn();
+    this.busyNotices.send();
     this.node.clients.ledger.uploads.run();
     this.sendReplies();
   }

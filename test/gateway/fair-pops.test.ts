@@ -46,6 +46,7 @@ describe('the client that has waited longest gets the element', { skip: slow }, 
     assert.equal(newcomer.take(1, 100), '(waiting)');
     assert.equal(world.direct('LLEN jobs'), ':1');
     assert.deepEqual(oldest!.unread, []);
+    world.resetLinks(world.leader!);
   });
 
   test('if a new pop arrives while the push is in flight', () => {

@@ -31,5 +31,6 @@ test('when the disks have room only for deletes, the write of a closed client de
   world.holdBack('SET');
   leaver.abandon();
   world.run(20);
+  world.resetLinks(world.leader!);
   assert.equal(world.program().call('DEL copy'), ':1');
 });

@@ -339,6 +339,8 @@ describe('a client that has left', { skip: slow }, () => {
     program.pipeline(...numbers.map((n) => `RPUSH list ${n}`));
     const arrive = world.holdBack('RPUSH');
     program.end();
+    world.run(LATE_MS);
+    world.resetLinks(world.leader!);
     for (let i = 0; i < 2; i++) world.untilSent('OUTCOME');
     arrive();
     world.until(() => program.closed);

@@ -36,6 +36,18 @@ test("the leader's bytes postpone an election, and are reported at a limited rat
   assert.deepEqual(receive().sent, []);
 });
 
+test("only the leader's sign that it is busy postpones an election, and makes no node follow", () => {
+  const { harness, raft } = waiting();
+  const postpones = (peer: number) => {
+    const { nextTickMs } = raft;
+    raft.leaderIsBusy(harness.nowMs, nodeId(peer));
+    return raft.nextTickMs !== nextTickMs;
+  };
+  assert.deepEqual([postpones(3), postpones(1)], [false, true]);
+  harness.timeout(2);
+  assert.deepEqual([postpones(1), raft.status.leaderId], [false, 0]);
+});
+
 test('bytes of an earlier term postpone nothing', () => {
   assert.deepEqual(waiting().receive(0), { isPostponed: false, sent: [] });
 });

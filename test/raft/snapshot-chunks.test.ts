@@ -124,13 +124,12 @@ describe('a leader that sends a snapshot', () => {
     }
   });
 
-  test('sends that follower no heartbeat while it is busy', () => {
-    assert.deepEqual(
-      asking()
-        .raft.heartbeatsWhileBusy()
-        .map(({ to }) => to),
-      [2],
-    );
+  test('sends that follower a heartbeat too while it is busy, which refers to no entry', () => {
+    const heartbeat = asking()
+      .raft.heartbeatsWhileBusy()
+      .find(({ to }) => to === 3);
+    assert.ok(heartbeat?.kind === 'AppendEntries');
+    assert.deepEqual([heartbeat.prevLogIndex, heartbeat.entries], [0, []]);
   });
 
   test('pins it for the longest election timeout after an answer, and only while it leads', () => {

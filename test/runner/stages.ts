@@ -47,6 +47,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/cli/explain',
       'real/client/held-keys',
       'real/gateway/neighbours',
+      'real/gateway/overload',
       'real/gateway/slow-commands',
       'real/gateway/subscribers/burst',
       'real/gateway/subscribers/crowd',

@@ -3,6 +3,7 @@ import type { ClientRequest, Connection } from '../nodes/connection.ts';
 import type { KnownNode } from '../nodes/known-node.ts';
 import type { Nodes } from '../nodes/nodes.ts';
 import type { Outcome, QueuePosition } from '../outcome.ts';
+import { Read } from '../requests/read.ts';
 import type { Transport } from '../transport.ts';
 
 export interface CallOptions {
@@ -38,4 +39,22 @@ export interface CallPlan {
   readonly lineTo: ((node: KnownNode) => Connection) | null;
   /** Called exactly once. `requeue`: the command had no effect, and has to be queued again. */
   done(outcome: Outcome | 'requeue'): void;
+}
+
+/** A read leaves a busy node when it has time left for this many attempts. */
+const LAST_ATTEMPTS = 4;
+
+/**
+ * Whether a read that any node can answer should also go to a different one, although its own node works.
+ * The read may itself be one of the slow commands, and would then run twice. So it waits for as long as
+ * its timeout allows.
+ */
+export function leavesBusyNode(
+  { attemptMs }: CallOptions,
+  request: ClientRequest,
+  connection: Connection,
+  leftMs: number,
+): boolean {
+  const isForAnyNode = request instanceof Read && request.isForAnyNode;
+  return isForAnyNode && leftMs <= LAST_ATTEMPTS * attemptMs && connection.isNodeBusy;
 }

@@ -77,6 +77,11 @@ export class Tries {
     return this.live.some((one) => one.connection === connection);
   }
 
+  /** The latest attempt that has sent the command to this node. */
+  sentTo(node: KnownNode): Try | undefined {
+    return this.live.findLast((one) => one.node === node && one.attempt.isSent && !one.isInquiry);
+  }
+
   /** The attempt that waits for the connection to this node to open. */
   dialling(node: KnownNode): Try | undefined {
     return this.live.find(

@@ -16,9 +16,12 @@ import { ASK_HEALTH, ASK_WAY, hasLeaderIn } from '../nodes/node-state.ts';
 import type { Outcome } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
 import { OPEN_SESSION, type SessionRefusal, sessionRefusal, Write } from '../requests/write.ts';
-import type { CallPlan } from './call-plan.ts';
+import { type CallPlan, leavesBusyNode } from './call-plan.ts';
 import { type CallState, NEXT_STATES, Tries, type Try } from './call-state.ts';
 import { NodeSearch, ROUTING_ERRORS } from './node-search.ts';
+
+/** Bytes that a node sends on two connections at the same moment arrive within this time. */
+const REORDERING_MS = 20;
 
 /** The attempt that a `DirectCall` has made before it handed its command over. */
 export interface HandedOverAttempt {
@@ -45,6 +48,8 @@ export class Call {
   private timer: Timer | null = null;
   /** How many silent connections this call has given up. */
   private silences = 0;
+  /** The start of the last silence of a connection during which its node has answered on another. */
+  private overtakenSilenceMs: number | null = null;
   private hasPriority: boolean;
 
   constructor(plan: CallPlan) {
@@ -73,7 +78,7 @@ export class Call {
       return;
     }
     this.search.tried.add(node.name);
-    this.await(one, connection.silentMs());
+    this.await(one, this.silentMsOf(connection));
     if (outcome !== null) this.conclude(one, outcome);
     else attempt.done = (late) => this.conclude(one, late);
   }
@@ -257,7 +262,8 @@ export class Call {
 
   /**
    * Called when a connection is about to send the command.
-   * @returns false if it was sent to another node, or the connection has opened too late for a reply
+   * @returns false if it was sent to another node, if this node has it already, or if the connection has
+   *   opened too late for a reply
    */
   private claim(one: Try, wasOpen: boolean): boolean {
     const { deadlineAtMs, options } = this.plan;
@@ -267,7 +273,29 @@ export class Call {
       this.tries.drop(one);
       return false;
     }
+    if (options.isRead && this.awaitsEarlierCopy(one)) return false;
     if (!wasOpen || one !== this.current) this.await(one);
+    return true;
+  }
+
+  /**
+   * Drops an attempt to send a read to a node that may still be running it. A silent connection has
+   * failed only if the node has meanwhile answered on a different one. Otherwise, it was just blocked.
+   */
+  private awaitsEarlierCopy(one: Try): boolean {
+    const earlier = this.tries.sentTo(one.node);
+    if (earlier === undefined) return false;
+    const silentSinceMs = earlier.connection.receivedAtMs;
+    const isOvertaken = one.connection.receivedAtMs >= silentSinceMs + this.plan.options.attemptMs;
+    if (isOvertaken && this.overtakenSilenceMs === silentSinceMs) return false;
+    this.tries.drop(one);
+    if (!isOvertaken || one !== this.current) return true;
+    // After a slow command, the node writes to both connections at the same moment.
+    this.overtakenSilenceMs = silentSinceMs;
+    this.enter({ kind: 'choosing' });
+    this.enter({ kind: 'pausing' });
+    this.search.tried.delete(one.node.name);
+    this.after(REORDERING_MS, () => this.askNext(one.node));
     return true;
   }
 
@@ -280,6 +308,13 @@ export class Call {
     if (!this.search.isAddressed) this.limitWait(one, sinceMs, waitedMs);
   }
 
+  /** A busy node counts as silent for a command that should leave it. */
+  private silentMsOf(connection: Connection): number {
+    const { deadlineAtMs, options, request } = this.plan;
+    const leaves = leavesBusyNode(options, request, connection, deadlineAtMs - this.nowMs);
+    return Math.max(connection.silentMs(), leaves ? options.attemptMs : 0);
+  }
+
   private limitWait(one: Try, sinceMs: number, waitedMs = 0): void {
     const { lineTo, nodes, options, position } = this.plan;
     const { attemptMs, isRead } = options;
@@ -289,8 +324,10 @@ export class Call {
       const isCommandSent = attempt.isSent && !isInquiry;
       // A command that waits at its node has no time limit here. Its line is watched instead.
       if (isCommandSent && lineTo !== null) return;
-      // The node is busy with a login, a burst or a long reply.
-      const isBusy = isOpen ? connection.silentMs() + 1 < attemptMs : connection.isCheckingLogin;
+      // The node is busy with a login, a burst, slow commands or a long reply.
+      const isBusy = isOpen
+        ? this.silentMsOf(connection) + 1 < attemptMs
+        : connection.isCheckingLogin;
       if (isBusy && this.tries.has(one)) {
         this.limitWait(one, sinceMs, isOpen ? connection.silentMs() : 0);
         return;

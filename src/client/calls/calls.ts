@@ -8,7 +8,7 @@ import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
 import { Call, type HandedOverAttempt } from './call.ts';
-import type { CallOptions } from './call-plan.ts';
+import { type CallOptions, leavesBusyNode } from './call-plan.ts';
 import { DirectCall } from './direct-call.ts';
 import type { LeaderlessNodes } from './leaderless-nodes.ts';
 import { sentenceOf } from './node-search.ts';
@@ -201,7 +201,8 @@ export class Calls {
    *  check. */
   private look(): void {
     const { attemptMs } = this;
-    const soonMs = this.transport.clock.now() + attemptMs;
+    const nowMs = this.transport.clock.now();
+    const soonMs = nowMs + attemptMs;
     const silences = new Map<Connection, number>();
     let delayMs = attemptMs;
     this.timer = null;
@@ -212,7 +213,10 @@ export class Calls {
         connection === null ? attemptMs : (silences.get(connection) ?? connection.silentMs());
       if (connection !== null) silences.set(connection, silentMs);
       const isDue = call.deadlineAtMs <= soonMs && !call.mayWait;
-      if (silentMs >= attemptMs || isDue) call.handOver(null);
+      const leaves =
+        connection !== null &&
+        leavesBusyNode(call.options, call.request, connection, call.deadlineAtMs - nowMs);
+      if (silentMs >= attemptMs || isDue || leaves) call.handOver(null);
       else delayMs = Math.min(delayMs, attemptMs - silentMs);
     }
     if (this.direct.length > 0) this.timer ??= this.lookIn(Math.max(LOOK_MS_MIN, delayMs));

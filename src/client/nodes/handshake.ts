@@ -14,6 +14,9 @@ import { ASK_ID, clusterIdIn, nodeIdIn } from './node-state.ts';
  * results (protocol/cluster-error.ts), and that it retries in order (calls/key-order.ts).
  */
 const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
+/** Asks for signs of life during slow commands (protocol/busy-notice.ts). It is a command of its own,
+ *  because a full node recognizes `CAPABILITIES` by its bytes. */
+const ASK_NOTICES = encodeRequest(['CLIENT', 'CAPA', 'busy']);
 /** Comes before the login, which takes long. Any reply, even an error, shows that the node is alive. */
 const PING = encodeRequest(['PING']);
 /** Every user may send it. The id in its reply shows whether the connection leads through a gateway. */
@@ -104,7 +107,7 @@ export class Handshake {
     const { database, login, sessions } = this;
     const requests: Request[] = [];
     if (login !== null) requests.push(['nothing', PING], ['login', loginRequest(login)]);
-    requests.push(['nothing', CAPABILITIES], ['identity', ASK_ID]);
+    requests.push(['nothing', CAPABILITIES], ['nothing', ASK_NOTICES], ['identity', ASK_ID]);
     if (this.route.onGateway !== null) requests.push(['kind', HELLO]);
     if (database !== 0) requests.push(['database', encodeRequest(['SELECT', `${database}`])]);
     if (sessions !== null) requests.push(['session', OPEN_SESSION]);

@@ -86,8 +86,10 @@ export class NodeWatch {
     const { node } = one;
     one.suspicion = null;
     // Bytes on the connection itself show that the node is alive, and so does a refusal of the probe.
+    // A probe may also wait behind slow commands.
+    const isBusy = node.connection?.isNodeBusy === true;
     const isRefusing = node.errorCode === 'login-refused' || node.errorCode === 'crowded';
-    if (connection.hasHeardWithin(ROUND_MS) || (isRefusing && node.connection === null)) {
+    if (isBusy || connection.hasHeardWithin(ROUND_MS) || (isRefusing && node.connection === null)) {
       one.unanswered = 0;
     }
     const isSilent = one.unanswered++ >= BAD_ROUNDS_MAX;

@@ -15,7 +15,7 @@ const MEASURE_MS = 1000;
 const NO_NAMES: ReadonlySet<string> = new Set();
 
 const isPrompt = (connection: Connection | null | undefined): connection is Connection =>
-  connection?.isOpen === true && connection.silentMs() < SLOW_MS;
+  connection?.isOpen === true && connection.silentMs() < SLOW_MS && !connection.isNodeBusy;
 
 /** Shares the reads that any node can answer among the members that answer about as quickly as the
  *  best. Members that aren't connected are dialled in the meantime. */

@@ -302,7 +302,6 @@ export class Batch implements Work, Sender, CurrentBatch {
     const { answered, needSession } = steps;
     const sent = new Transmission(this, this.window, retries);
     const isEndless = kind === 'blocked' || steps.first.effect === 'unrepeatable';
-    const timeoutMs = isEndless ? UNLIMITED : retries.replyTimeoutMs;
     const sentAtMs = clock.now();
     if (kind === 'blocked') retries.block();
     connection.acknowledge();
@@ -310,7 +309,7 @@ export class Batch implements Work, Sender, CurrentBatch {
     if (repetitions !== null && link.node.report?.takesReports !== undefined)
       link.tell(repetitions, 1);
     const bytes = sent.encode(session);
-    link.ask(bytes, sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
+    link.ask(bytes, sent.replyCount, (reply) => sent.receive(reply), isEndless);
     connection.hasBegun ||= needSession;
     if (bytes.length <= SHORT_BYTES_MAX && this.areStepsShort) this.shortLink = link;
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
@@ -322,7 +321,6 @@ export class Batch implements Work, Sender, CurrentBatch {
     this.hasLostLink ||= !sent.isComplete;
     if (sent.isComplete && needSession) usualWait.noteReply(clock.now() - sentAtMs);
     else if (!sent.isComplete && !connection.mustEnd) connection.noteFailure();
-    if (link.closedBy === 'silent') retries.timedOut();
     if (steps.answered > answered) this.window = 2 * (steps.answered - answered);
     this.conclude(sent);
     this.closeIfUnfit(link);

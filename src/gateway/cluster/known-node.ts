@@ -64,11 +64,10 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   private readonly connector: Connector;
   private run: string | null = null;
   private probeLink: Link | null = null;
-  /** Whether a probe was answered on the current probe link; and whether any was since the last `age`. */
+  /** Whether a probe was answered on the current probe link. */
   private hasProbeAnswered = false;
-  private hasJustAnswered = false;
-  /** Whether a subscriber has got a long write since the last `age`. */
-  isDelivering = false;
+  /** For how long the current probe has waited for its trunk to open. */
+  private openingMs = 0;
   /** The line with which the node has refused the last trunk, until the probe's link has closed. */
   private refusal: string | null = null;
   /** Whether its present silence has been logged. */
@@ -183,22 +182,18 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     }
   }
 
-  /** Closes the links that are stuck. A node that only sends signs of life is busy with a command. */
+  /** Gives up a trunk that doesn't open. The connector replaces an open one. */
   age(elapsedMs: number): void {
-    const { hasJustAnswered, isDelivering, probeLink } = this;
-    this.hasJustAnswered = false;
-    this.isDelivering = false;
-    // A subscriber's reply follows its messages, which wait while other subscribers get theirs.
-    const mayWait = (link: Link) => link === probeLink || (isDelivering && link.listener !== null);
-    if (hasJustAnswered) for (const link of this.links) if (!mayWait(link)) link.age(elapsedMs);
-    // The connector replaces an open trunk as a whole.
-    if (!this.connector.hasOpenTrunk) probeLink?.age(elapsedMs);
+    if (this.connector.hasOpenTrunk || !this.probeLink?.owesReplies) return;
+    this.openingMs += elapsedMs;
+    if (this.openingMs > DEAD_MS) this.probeLink.close('silent');
   }
 
   probe(): void {
     this.probeLink ??= new Link(this, { wake: () => this.checkProbe() });
     if (this.probeLink.owesReplies) return;
-    this.probeLink.ask(this.watcher.probeRequest(), 1, (reply) => this.answered(reply), DEAD_MS);
+    this.probeLink.ask(this.watcher.probeRequest(), 1, (reply) => this.answered(reply));
+    this.openingMs = 0;
     this.silence.begin();
   }
 
@@ -256,7 +251,6 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.report = report;
     this.name = report.name;
     this.silentMs = 0;
-    this.hasJustAnswered = true;
     // A machine that reboots resets no connections, so idle links to its earlier process are still open.
     if (report.run !== (this.run ?? report.run)) this.closeLinks(true);
     this.run = report.run;

@@ -5,7 +5,6 @@ import { EXPELLED, type NodeReport } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
 import { WINDOW_BYTES } from '../../protocol/trunk/frames.ts';
 import { LinkStream } from '../../protocol/trunk/link-stream.ts';
-import { STUCK_MS, UPLOAD_BYTES_PER_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
 import { codeOf, ReplySplitter } from './replies.ts';
 
@@ -22,7 +21,6 @@ export interface LinkedNode {
   readonly name: string | null;
   readonly report: NodeReport | null;
   readonly answers: boolean;
-  isDelivering: boolean;
   connect(link: Link): Stream;
   heard(): void;
   /** Called when the link has closed. */
@@ -30,9 +28,6 @@ export interface LinkedNode {
 }
 
 type Receiver = (bytes: Uint8Array) => void;
-
-/** A position or a reply to PING is shorter. */
-const LONG_CHUNK_BYTES = 1024;
 
 const ignore: Receiver = () => {};
 
@@ -58,8 +53,8 @@ export class Link implements StreamHandlers {
   private awaited = 0;
   /** The number of replies to drop before the awaited ones. */
   private unwanted = 0;
-  private silentMs = 0;
-  private timeoutMs = 0;
+  /** Whether the last request may wait at its node for any time, as a blocking command does. */
+  private isEndless = false;
   private hasEnded = false;
   private isPaused = false;
 
@@ -95,11 +90,12 @@ export class Link implements StreamHandlers {
     return this.isClosed ? 0 : this.stream.bufferedBytes;
   }
 
-  ask(bytes: Uint8Array, replies: number, onReply: Receiver, timeoutMs: number = STUCK_MS): void {
+  /** There is no timeout. The link shares its trunk with the probes, so it works as long as they are
+   *  answered, and a late reply only shows that the node is busy. */
+  ask(bytes: Uint8Array, replies: number, onReply: Receiver, isEndless = false): void {
     this.awaited = replies;
     this.onReply = onReply;
-    this.silentMs = 0;
-    this.timeoutMs = timeoutMs + bytes.length / UPLOAD_BYTES_PER_MS;
+    this.isEndless = isEndless;
     this.stream.write(bytes);
   }
 
@@ -119,13 +115,6 @@ export class Link implements StreamHandlers {
   /** @param isStalled whether the client has too many unread replies */
   setStalled(isStalled: boolean): void {
     if (this.stream instanceof LinkStream) this.stream.setStalled(isStalled);
-  }
-
-  /** Closes the link if it is stuck. Only time in which the node has answered its probes counts. */
-  age(elapsedMs: number): void {
-    if (!this.owesReplies || this.isPaused) return;
-    this.silentMs += elapsedMs;
-    if (this.silentMs > this.timeoutMs) this.close('silent');
   }
 
   /** Closes the sending side. The node then ends a blocking command, replies, and closes. */
@@ -158,10 +147,8 @@ export class Link implements StreamHandlers {
   onBytes(chunk: Uint8Array): void {
     if (this.isClosed) return;
     this.hasReceived = true;
-    this.silentMs = 0;
     // Messages and the replies to blocking commands don't prove that the node still hears the gateway.
-    if (this.listener === null && this.timeoutMs < Number.POSITIVE_INFINITY) this.node.heard();
-    if (this.listener !== null && chunk.length >= LONG_CHUNK_BYTES) this.node.isDelivering = true;
+    if (this.listener === null && !this.isEndless) this.node.heard();
     // The splitter itself copies a chunk that continues a reply.
     if (this.splitter.input.unread > 0) this.split(chunk);
     else this.split(this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length));

@@ -5,6 +5,7 @@ import { realTimers } from '../time/real-timers.ts';
 import type { Bridge } from '../tls/bridge.ts';
 import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
+import { SendQueue } from './send-queue.ts';
 import { readArrived } from './shared-reads.ts';
 import { SLICE_BYTES, SlicedWriter } from './sliced-writer.ts';
 import { NEXT_STATES, type StreamState } from './stream-state.ts';
@@ -61,6 +62,8 @@ export class NodeStream implements Stream {
   private isPaused = false;
   private isFlushing = false;
   private isDrainRequested = false;
+  /** Null unless `keepSendingWhileBlocked` was called. */
+  private sendQueue: SendQueue | null = null;
 
   constructor(network: StreamOwner, dial: Dial | null, closes: Pacer | null) {
     this.network = network;
@@ -246,8 +249,9 @@ export class NodeStream implements Stream {
         return;
       }
     }
-    const owesDrain = socket.writableNeedDrain || pendingBytes >= socket.writableHighWaterMark;
+    const owesDrain = this.awaitsDrain || pendingBytes >= socket.writableHighWaterMark;
     this.isFlushing = true;
+    this.sendQueue?.proceed();
     if (bridge === null) writeAll(socket, pending, pendingBytes);
     else bridge.carry(pendingBytes, () => writeAll(socket, pending, pendingBytes));
     this.isFlushing = false;
@@ -270,6 +274,12 @@ export class NodeStream implements Stream {
     });
     this.slices.add(pieces);
     this.slices.proceed();
+  }
+
+  keepSendingWhileBlocked(): void {
+    const { bridge, socket, tcp } = this.sockets;
+    // Without a bridge, TLS writes past the socket's stream.
+    if (bridge !== null || socket === tcp) this.sendQueue ??= SendQueue.below(tcp);
   }
 
   requestDrain(): void {

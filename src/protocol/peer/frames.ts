@@ -149,8 +149,10 @@ export interface Pong {
   readonly kind: 'Pong';
 }
 
-/** A leader's sign that requests are late because of work, not a fault (replica/lateness/deadline-pause.ts). Like
- *  a Pong, it travels from the acceptor to the dialer, where no entries queue. */
+/** A sign that requests or heartbeats are late because of work, not a fault
+ *  (replica/lateness/deadline-pause.ts). Like a Pong, it travels from the acceptor to the dialer, where
+ *  no entries queue. It postpones the election of a node that follows the sender. So a node that
+ *  doesn't lead sends it only to its leader. */
 export interface Busy {
   readonly kind: 'Busy';
 }

@@ -10,6 +10,7 @@ import type {
   StreamHandlers,
   TlsErrorCode,
 } from '../../platform/network.ts';
+import { BUSY_NOTICE, BUSY_NOTICE_VALID_MS } from '../busy-notice.ts';
 import {
   CERTIFICATE_NEEDED,
   MEMBERS_ONLY,
@@ -109,6 +110,10 @@ export abstract class CommandConnection<
   private readonly inflight = new Queue<Command>();
   /** When the node last sent something, or last got a command while it owed no reply. */
   private heardAtMs = 0;
+  /** When bytes last arrived. Only this class changes it. */
+  receivedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** When the last `BUSY_NOTICE` arrived. */
+  private busyAtMs = Number.NEGATIVE_INFINITY;
   private isPaused = false;
   /** Whether the arrival of the next byte measures a round trip, because it answers what was sent at
    *  `heardAtMs`. */
@@ -223,6 +228,12 @@ export abstract class CommandConnection<
     return this.isConnected && !this.isTimed && this.clock.now() - this.heardAtMs < ms;
   }
 
+  /** Whether the node has just said that the pending commands wait for slow ones. */
+  get isNodeBusy(): boolean {
+    if (this.busyAtMs === Number.NEGATIVE_INFINITY || this.inflight.length === 0) return false;
+    return this.clock.now() - this.busyAtMs < BUSY_NOTICE_VALID_MS;
+  }
+
   /** Stops reading. The time until `resume` doesn't count as silence. */
   pause(): void {
     this.isPaused = true;
@@ -261,6 +272,7 @@ export abstract class CommandConnection<
       this.isTimed = false;
     }
     this.heardAtMs = nowMs;
+    this.receivedAtMs = nowMs;
     this.replies.feed(chunk);
     while (!this.isClosed) {
       const reply = this.replies.next();
@@ -301,6 +313,10 @@ export abstract class CommandConnection<
   }
 
   private take(reply: Value): void {
+    if (reply.kind === 'error' && reply.text === BUSY_NOTICE && reply.isResult !== true) {
+      this.busyAtMs = this.receivedAtMs;
+      return;
+    }
     if (this.state === 'handshake') {
       this.takeHandshake(reply);
       return;

@@ -42,6 +42,7 @@ import { Sender } from './sender.ts';
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms
  *    (base/transfer-window.ts). So the kernel's buffers never hold seconds of data before a short write.
  * 3. **Silence means failure.** A node sends a `Heartbeat` while it reads, and during a long command.
+ *    Pieces that are still in its process continue to leave then, so they don't hold the heartbeat back.
  * 4. **A reset can overtake late input.** TCP's reset discards the bytes that a broken network hasn't
  *    delivered, but a `Reset` frame arrives after those bytes. A late command is harmless only in a
  *    session. After a silence, the node therefore holds commands without a session, and all input of

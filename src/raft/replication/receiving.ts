@@ -1,3 +1,4 @@
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Leader } from '../leader.ts';
 import type { PartialMessage, ReceiveProgress } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';
@@ -32,6 +33,14 @@ export function handlePartialMessage(
   } else {
     for (const message of stillFollowing(state)) outbox.send(message);
   }
+}
+
+/**
+ * A blocked leader can't continue a long message, so its heartbeats are stuck, and it says by another way
+ * that it lives. That sign names no term, so it only postpones an election, and makes no node follow.
+ */
+export function handleBusyLeader(state: RaftState, nowMs: number, peer: NodeId): void {
+  if (state.asFollower?.leaderId === peer) state.electionTimer.leaderHeard(nowMs);
 }
 
 /** Handles a follower's report. step.ts has checked the term. */

@@ -13,7 +13,12 @@ import type {
   SuspectResponse,
 } from '../messages.ts';
 import type { Progress } from '../progress.ts';
-import { followSnapshot, readSnapshots, sendSnapshot } from '../snapshots/send-snapshot.ts';
+import {
+  followSnapshot,
+  readSnapshots,
+  sendSnapshot,
+  snapshotHeartbeat,
+} from '../snapshots/send-snapshot.ts';
 import type { RaftState } from '../state.ts';
 import { rateAllows, sendCost } from './catch-up.ts';
 
@@ -179,12 +184,13 @@ export function mayReplicate({ followers, heartbeatDue, state }: Leader): boolea
   return false;
 }
 
-/** Builds a heartbeat for each follower that could win an election. A follower that needs a snapshot
- *  lacks committed entries, so it can't win and gets none. */
+/** Builds a heartbeat for each follower. */
 export function heartbeats(leader: Leader): readonly AppendEntries[] {
-  return leader.followers
-    .filter(({ nextIndex }) => nextIndex > leader.state.log.base.index)
-    .map((progress) => appendEntries(leader, progress, NO_ENTRIES));
+  return leader.followers.map((progress) =>
+    progress.nextIndex > leader.state.log.base.index
+      ? appendEntries(leader, progress, NO_ENTRIES)
+      : snapshotHeartbeat(leader, progress),
+  );
 }
 
 /**

@@ -4,6 +4,7 @@ import { INDEX_ZERO, TERM_ZERO } from '../../base/log/ids.ts';
 import { isSameSnapshot, type SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { ReadSnapshot } from '../effects.ts';
 import type { Leader } from '../leader.ts';
+import type { AppendEntries } from '../messages.ts';
 import type { Progress } from '../progress.ts';
 import { isNeeded, rateAllowsSnapshot } from '../replication/catch-up.ts';
 import type { RaftState } from '../state.ts';
@@ -17,7 +18,7 @@ import { SnapshotSending } from './snapshot-sending.ts';
  *  state `snapshot`. The chunks are requested from disk by `readSnapshots`. */
 export function sendSnapshot(leader: Leader, nowMs: number, progress: Progress): void {
   const sending = sendingTo(leader, progress);
-  if (leader.heartbeatDue) sendHeartbeat(leader, progress);
+  if (leader.heartbeatDue) leader.state.outbox.send(snapshotHeartbeat(leader, progress));
   if (sending.beginTurn(nowMs, leader.heartbeatDue))
     sendChunk(leader, progress, sending, EMPTY_BYTES);
 }
@@ -38,10 +39,10 @@ function sendingTo(leader: Leader, progress: Progress): SnapshotSending {
   return progress.sending!;
 }
 
-/** Sends a heartbeat during a snapshot transfer. It refers to index 0, which matches in every log, so the
+/** The heartbeat during a snapshot transfer. It refers to index 0, which matches in every log, so the
  *  follower answers at once and commits nothing. */
-function sendHeartbeat({ state }: Leader, progress: Progress): void {
-  state.outbox.send({
+export function snapshotHeartbeat({ state }: Leader, progress: Progress): AppendEntries {
+  return {
     kind: 'AppendEntries',
     from: state.id,
     to: progress.peer,
@@ -50,7 +51,7 @@ function sendHeartbeat({ state }: Leader, progress: Progress): void {
     prevLogTerm: TERM_ZERO,
     leaderCommit: state.commitIndex,
     entries: [],
-  });
+  };
 }
 
 function sendChunk(

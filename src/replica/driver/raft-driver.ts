@@ -11,7 +11,7 @@ import {
 } from '../../base/log/ids.ts';
 import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Reply } from '../../base/replies/reply.ts';
-import { ARRANGE_WORK_PER_TURN, BUSY_HEARTBEAT_MS } from '../../base/shares.ts';
+import { ARRANGE_WORK_PER_TURN, BUSY_HEARTBEAT_MS, WORK_PER_TURN } from '../../base/shares.ts';
 import { levelOf, stampTime } from '../../kv/commands/command.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { DiskError } from '../../platform/disk.ts';
@@ -100,6 +100,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private busyHeartbeatMs = Number.NEGATIVE_INFINITY;
   /** When the last turn began to apply entries. */
   private workingSinceMs = 0;
+  /** For how long that turn's commands have blocked the node, as far as they have reported it. */
+  private blockedMs = 0;
   private termSavedAhead = TERM_ZERO;
   private closed = false;
 
@@ -139,7 +141,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.memoryLimit = new MemoryLimit(this.raft, context.memory);
     machine.whileBusy = () => {
       context.fatalEntries?.busy();
-      this.stillBusy(this.clock.now() - this.workingSinceMs);
+      this.blockedMs = this.clock.now() - this.workingSinceMs;
+      this.stillBusy(this.blockedMs);
     };
   }
 
@@ -219,6 +222,15 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (message.entries.length > 0) this.entriesHeardMs = nowMs;
     this.currentState.heard(message.term, message.leaderCommit, nowMs);
     this.service.committed(message.term, message.leaderCommit);
+  }
+
+  /** A peer's `Busy` frame has arrived. */
+  heardBusy(peer: NodeId): void {
+    const nowMs = this.clock.now();
+    this.raft.leaderIsBusy(nowMs, peer);
+    this.deadlinePause.heardBusy(peer, nowMs);
+    // Clients that wait for forwarded commands are told in a turn.
+    if (this.service.unanswered > 0) this.context.turns.soon();
   }
 
   /** Sends the messages that don't have to wait for a turn, such as the answer to a heartbeat. */
@@ -397,8 +409,11 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** Does this turn's share of the work that may take many turns: snapshots, and applying committed
    *  entries. */
   work(nowMs: number): void {
+    const { machine, memory, turns } = this.context;
     this.workingSinceMs = nowMs;
+    this.blockedMs = 0;
     this.snapshots.run(nowMs);
+    const { lastApplied, work } = machine;
     const pause = this.service.applying();
     const { commitIndex, stableIndex } = this.raft.status;
     const awaitsDisk = stableIndex < commitIndex && this.context.headroom.mayWaitForSnapshot;
@@ -406,17 +421,30 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const last = awaitsDisk ? stableIndex : commitIndex;
     this.applier.run(pause !== null && pause < last ? pause : last);
     this.service.work(nowMs);
+    const hasEntriesLeft = lastApplied < machine.lastApplied && machine.lastApplied < last;
+    this.ranCommands(nowMs, hasEntriesLeft, machine.work - work);
     this.logTime.follow(nowMs);
     this.garbage.commandsEnded();
     this.checks.limitMemory();
     // Committed entries that wait for a snapshot will be applied, so their requests must not time out.
-    if (this.mustWait && this.context.machine.lastApplied < commitIndex)
-      this.deadlinePause.worked(nowMs);
+    if (this.mustWait && machine.lastApplied < commitIndex) this.deadlinePause.worked(nowMs);
     // The keys of a restored state are sorted once the node has replayed its own log, however busy it is.
     const hasReplayed = commitIndex > 0 && !this.context.view.isLoading;
-    const { machine, memory, turns } = this.context;
     if (hasReplayed && machine.arrange(ARRANGE_WORK_PER_TURN)) turns.soon();
     else if (memory.spareBytes === 0 && machine.closeGaps(ARRANGE_WORK_PER_TURN)) turns.soon();
+  }
+
+  /** Keeps the time of a turn's commands from counting as a fault of the cluster or of the disk. */
+  private ranCommands(beganMs: number, hasEntriesLeft: boolean, work: number): void {
+    const { blockedMs, clock, deadlinePause, raft } = this;
+    // A node that has never been current since its start isn't overloaded. Its clients should go elsewhere.
+    const isFull = hasEntriesLeft || work > WORK_PER_TURN;
+    if (isFull && this.currentState.ageMs(beganMs) !== null)
+      deadlinePause.turnWasFull(beganMs, clock.now(), hasEntriesLeft);
+    else deadlinePause.turnHadRoom();
+    // A write continues only between turns. A part of each turn counts, so a hung disk is still noticed.
+    const excusedMs = blockedMs - slowMsOf(raft.status.timing);
+    if (excusedMs > 0) raft.hostWasBlocked(clock.now(), excusedMs);
   }
 
   /** Called regularly while a command blocks this node, so that it doesn't count as a fault. */
@@ -425,7 +453,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.garbage.busy(this.clock.now());
     this.service.stillBusy(this.clock.now());
     if (busyMs <= LONG_WORK_MS) return;
-    this.deadlinePause.worked(this.clock.now());
+    this.deadlinePause.commandIsLong(this.clock.now());
     this.commits.commandIsLong();
   }
 
@@ -439,7 +467,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (nowMs < this.busyHeartbeatMs + BUSY_HEARTBEAT_MS) return;
     this.busyHeartbeatMs = nowMs;
     for (const message of this.raft.heartbeatsWhileBusy()) this.send(message);
-    this.peers.sendHeartbeats();
+    this.peers.sendHeartbeats(this.raft.status.role === 'leader');
   }
 
   // Reading and applying committed entries.

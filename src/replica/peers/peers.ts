@@ -163,10 +163,14 @@ export class Peers {
   }
 
   /** Sends keep-alives, so that the peers don't close their connections while this process is too busy to
-   *  read. */
-  sendHeartbeats(): void {
+   *  read. Bytes that the kernel hasn't taken stay here meanwhile, and so does every later heartbeat. A
+   *  leader then sends a `Busy` frame too. */
+  sendHeartbeats(isLeader: boolean): void {
     this.flush();
-    for (const acceptor of this.handshakes.values()) acceptor.sendHeartbeats();
+    for (const [peer, acceptor] of this.handshakes) {
+      acceptor.sendHeartbeats();
+      if (isLeader && this.bufferedBytes(peer) > 0) acceptor.sendBusy();
+    }
   }
 
   /** Sends a `Busy` frame. @param to null: to all peers */

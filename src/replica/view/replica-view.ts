@@ -181,6 +181,10 @@ export class ReplicaView implements NodeView {
     return this.log?.deadlinePause.progressAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
+  get ownWorkAtMs(): number {
+    return this.log?.deadlinePause.ownWorkAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
   get deposedAtMs(): number {
     return this.raft?.search.deposedAtMs ?? Number.POSITIVE_INFINITY;
   }

@@ -35,9 +35,9 @@ export const afterMessages =
     if (hasCaughtUp === null) return leave(client, services, args);
     coveredBytes.set(client, inputBytes);
     const kept = copyAll(args); // the input buffer will be reused
-    const untilMs = services.now() + router.timing.electionWaitMs;
+    const sinceMs = services.now();
     return new AwaitedReply(
-      () => Math.min(untilMs, view.hopefulUntilMs),
+      () => Math.min(router.reads.lateAtMs(sinceMs), view.hopefulUntilMs),
       (_nowMs, isLate) => (hasCaughtUp() || isLate ? leave(client, services, kept) : null),
     );
   };

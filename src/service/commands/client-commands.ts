@@ -40,6 +40,7 @@ export const capa: ConnectionHandler<'fences', ListedClient> = (connection, serv
     }
     if (isWord(word, 'results')) connection.output.marksResults = true;
     if (isWord(word, 'ordered')) connection.capabilities.ordered = true;
+    if (isWord(word, 'busy')) connection.capabilities.busy = true;
     if (isWord(word, 'pairs')) connection.output.writer.keepsPairs = true;
     if (isWord(word, 'nowait')) connection.capabilities.nowait = true;
     if (isWord(word, 'fence')) services.fences.add(connection);

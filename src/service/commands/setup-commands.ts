@@ -112,6 +112,7 @@ export const reset = afterMessages((connection, services) => {
   connection.capabilities.redirect = false;
   connection.capabilities.forward = false;
   connection.capabilities.ordered = false;
+  connection.capabilities.busy = false;
   connection.capabilities.local = false;
   connection.capabilities.receivers = false;
   connection.capabilities.memberAddresses = false;

@@ -21,7 +21,7 @@ export class ForwardedUploads {
     const sinceMs = this.sinceMs.get(connection);
     if (hasCommand) this.sinceMs.delete(connection);
     else if (sinceMs === undefined) this.sinceMs.set(connection, activeMs);
-    else if (activeMs > sinceMs + LONG_WORK_MS) {
+    else if (activeMs > sinceMs + LONG_WORK_MS && this.view.role === 'leader') {
       const { members, parts } = this.view;
       const follower = members.find(({ name }) => libraryNameOf(name) === settings.libraryName);
       if (follower !== undefined) parts?.peers.sendBusy(follower.id);

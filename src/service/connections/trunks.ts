@@ -104,6 +104,7 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner, Occupant {
     trunks.all.add(this);
     places.enter(this, { host: connection.host, trunk: null }, null);
     places.usedByGateway(this);
+    connection.stream.keepSendingWhileBlocked?.();
     connection.stream.write(bytesOf(ACCEPTED));
     this.trunk.start();
   }

@@ -12,6 +12,8 @@ export interface Capabilities {
   forward: boolean;
   /** The client keeps its commands in order, so it can retry one only if no later one was applied. */
   ordered: boolean;
+  /** The client understands `BUSY_NOTICE`. */
+  busy: boolean;
   /**
    * Many clients share the connection, as those of a follower do: no blocking command waits on it,
    * and no long reply closes it.
@@ -32,6 +34,7 @@ export const noCapabilities = (): Capabilities => ({
   redirect: false,
   forward: false,
   ordered: false,
+  busy: false,
   nowait: false,
   local: false,
   receivers: false,

@@ -213,9 +213,17 @@ export class LocalReads {
     }
   }
 
-  /** The queue of reads that can be answered now; null if there is none. */
+  /** The queue with the oldest read that can be answered now; null if there is none. */
   private ready(): Queue<Request> | null {
-    if (this.stale.length > 0) return this.stale;
+    const confirmed = this.readyBatch();
+    const stale = this.stale.peek();
+    if (stale === undefined) return confirmed;
+    return confirmed !== null && confirmed.at(0).arrivedMs < stale.arrivedMs
+      ? confirmed
+      : this.stale;
+  }
+
+  private readyBatch(): Queue<Request> | null {
     for (let head = this.batches.peek(); head !== undefined; head = this.batches.peek()) {
       if (head.index === null || head.index > this.context.machine.lastApplied) return null;
       if (head.requests.length > 0) return head.requests;
@@ -228,9 +236,14 @@ export class LocalReads {
   get nextDeadlineMs(): number {
     const oldest = this.expiring.oldest?.request ?? this.batches.peek()?.requests.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
+    return Math.min(this.lateAtMs(oldest.arrivedMs), this.context.view.hopefulUntilMs);
+  }
+
+  /** When a wait for this node's state, which began at this time, shows a fault. */
+  lateAtMs(sinceMs: number): number {
     const { options, view } = this.context;
-    const sinceMs = Math.max(oldest.arrivedMs, view.progressAtMs);
-    return Math.min(sinceMs + options.requestTiming.electionWaitMs, view.hopefulUntilMs);
+    const restartedAtMs = Math.max(sinceMs, view.progressAtMs, view.ownWorkAtMs);
+    return restartedAtMs + options.requestTiming.electionWaitMs;
   }
 
   /** Refuses the reads that have waited for too long. */

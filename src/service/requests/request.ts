@@ -175,7 +175,7 @@ class MutableRequest implements PipelinedCommand {
   readonly isRead: boolean;
   readonly traits: RequestTraits;
   readonly redirectForm: RedirectForm;
-  readonly arrivedMs: number;
+  arrivedMs: number;
   /** The earliest time at which the command may have reached this node; null if the client has no
    *  `RefusalWindow`. It is before `arrivedMs` if the command has waited in the connection's input. */
   readonly receivedMs: number | null;
@@ -320,6 +320,11 @@ class MutableRequest implements PipelinedCommand {
 
   traceWith(trace: CommandTrace | null): void {
     this.trace = trace;
+  }
+
+  /** Lets the request count as arrived at this time, if that is later. */
+  restartDeadlines(atMs: number): void {
+    this.arrivedMs = Math.max(this.arrivedMs, atMs);
   }
 
   /** Converts the reply before the conversions that were added earlier get it. */

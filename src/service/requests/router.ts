@@ -140,6 +140,8 @@ export class Router {
     const { counts } = request.connection;
     counts.reads--;
     counts.entries++;
+    // The time that it has waited for other reads says nothing about the log.
+    request.restartDeadlines(this.view.ownWorkAtMs);
     request.requireEntry();
     if (request.route !== 'redirect') this.forwarder.submit(request);
     else if (this.waiting.length > 0 || !this.append(request)) {

@@ -89,7 +89,7 @@ describe('peers: connections between members', () => {
   it('stay open without messages while a busy member sends keep-alives', () => {
     const world = opened(2);
     for (let i = 0; i < 50; i++) {
-      world.node(2).peers!.sendHeartbeats();
+      world.node(2).peers!.sendHeartbeats(false);
       world.run(100);
     }
     for (const { events } of world.nodes)

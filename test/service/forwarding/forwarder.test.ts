@@ -62,6 +62,7 @@ class ForwarderHarness {
       },
       clusterLevel: FEATURE_LEVEL,
       progressAtMs: Number.NEGATIVE_INFINITY,
+      ownWorkAtMs: Number.NEGATIVE_INFINITY,
       get hopefulUntilMs() {
         return self.hopefulUntilMs;
       },

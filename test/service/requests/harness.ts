@@ -92,6 +92,7 @@ export class RequestHarness {
     lastApplied: 1,
     stateAgeMs: 0 as number | null,
     progressAtMs: Number.NEGATIVE_INFINITY,
+    ownWorkAtMs: Number.NEGATIVE_INFINITY,
     hopefulUntilMs: Number.POSITIVE_INFINITY,
     deposedAtMs: Number.POSITIVE_INFINITY,
     leaderFoundAtMs: 0,

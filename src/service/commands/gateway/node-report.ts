@@ -2,6 +2,7 @@ import { bytesOf, hex } from '../../../base/bytes/bytes.ts';
 import { sha256 } from '../../../base/bytes/sha256.ts';
 import type { Address } from '../../../platform/network.ts';
 import { type NodeReport, SHARED_LIMITS } from '../../../protocol/gateway.ts';
+import { LONG_WORK_MS } from '../../../replica/lateness/deadline-pause.ts';
 import type { NodeView } from '../../../replica/node-view.ts';
 import type { Services } from '../../caller/client.ts';
 import { whyCantServe } from '../../unserved/causes.ts';
@@ -33,6 +34,11 @@ export function addressesOf(view: NodeView): string {
   return JSON.stringify(all, ['host', 'port', 'name']);
 }
 
+/** Whether a new leader is still running the slow commands that its predecessor has committed. Later
+ *  commands should queue after those, and not be refused. */
+const isWorkingOff = (services: Services): boolean =>
+  !services.view.isLoading && services.now() - services.view.ownWorkAtMs < LONG_WORK_MS;
+
 export function reportOf(
   services: Services<'isolation' | 'router' | 'runId' | 'subscriptions'>,
   isFull: boolean,
@@ -40,7 +46,7 @@ export function reportOf(
   const { subscriptions, view } = services;
   const isReady =
     view.role === 'leader'
-      ? view.isSettled
+      ? view.isSettled || isWorkingOff(services)
       : view.isCurrent && whyCantServe(services, 'writes') === null;
   const limits = SHARED_LIMITS.map((name) => [name, services.limits[name]]);
   return {

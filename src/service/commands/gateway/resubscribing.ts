@@ -28,15 +28,15 @@ export function awaitMessages(
 ): Deferred {
   const { router, subscriptions } = services;
   const hasCaughtUp = router.reads.beginCatchUp();
-  let untilMs = services.now() + (hasCaughtUp === null ? 0 : router.timing.electionWaitMs);
+  let sinceMs = services.now();
   return new AwaitedReply(
-    () => untilMs,
+    () => (hasCaughtUp === null ? sinceMs : router.reads.lateAtMs(sinceMs)),
     (_nowMs, isLate) => {
-      if (untilMs !== NEVER && !hasCaughtUp?.()) {
+      if (sinceMs !== NEVER && !hasCaughtUp?.()) {
         if (isLate) client.shed();
         return isLate ? reply() : null;
       }
-      untilMs = NEVER;
+      sinceMs = NEVER;
       if (client.cursor?.state === 'behind') return null;
       subscriptions.cursors.open(client, 'live');
       subscriptions.cursors.sendAside(client, null);
@@ -83,8 +83,9 @@ export function awaitConfirmation(
   const confirmation = cursor?.confirmation ?? null;
   if (cursor === null || confirmation === null) return null;
   cursor.confirmation = null;
+  const sinceMs = services.now();
   return new AwaitedReply(
-    services.now() + services.router.timing.electionWaitMs,
+    () => services.router.reads.lateAtMs(sinceMs),
     (_nowMs, isLate) => {
       const outcome = confirmation();
       if (outcome === 'pending' && !isLate) return null;

@@ -5,7 +5,7 @@ import { withCluster } from '../../cluster.ts';
 
 /** It runs until its steps are used up. */
 const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
-/** Longer than the gateway waits for a silent node, and for a stuck link. */
+/** Longer than the gateway waits for a silent node, or for a dead one. */
 const BUSY_MS = 6000;
 
 test('a read that blocks the leader for seconds runs once, and the gateway stays at that leader', async () => {
