@@ -48,7 +48,7 @@ jobs:
           # The upgrade tests build the released versions from their commits.
           fetch-depth: 0
       # .ci/run takes Redis 8 and Celery from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -68,7 +68,7 @@ jobs:
         with:
           # Generated commands are compared with the last release, and so are the planted bugs' files.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
