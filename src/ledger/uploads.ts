@@ -98,8 +98,9 @@ export class Uploads<Client extends Uploader> {
       this.reserve(upload, upload.bytes, ledger.isStuck(client) ? 0 : SLOW_WEIGHT);
     }
     this.debtBytes -= this.bytesMax;
-    const isIdle = this.reservedBytes === 0 || (arrivedBytes < TRANSFER_BYTES && !ledger.isScarce);
-    if (isIdle && this.debtBytes <= 0 && line.size > 0) this.admitNext();
+    const isIdle = arrivedBytes < TRANSFER_BYTES && ledger.mayBegin(this, 0);
+    if ((isIdle || this.reservedBytes === 0) && this.debtBytes <= 0 && line.size > 0)
+      ledger.began(this.admitNext(), this);
     this.run();
   }
 
@@ -107,10 +108,11 @@ export class Uploads<Client extends Uploader> {
     return this.reservedBytes + this.host.pendingBytes() < this.bytesMax;
   }
 
-  private admitNext(): void {
+  private admitNext(): Client {
     const client = this.line.take(() => true)!;
     this.admit(client);
     this.host.resume(client);
+    return client;
   }
 
   private admit(client: Client): void {

@@ -81,6 +81,25 @@ for (const place of ['leader', 'gateway']) {
       for (const one of all) assert.match(one.take(22), /QUEUED \[:\d( :0){19}\]$/);
     });
 
+    it('a single transaction may be longer than the memory for objects', () => {
+      const [one] = start().programs(1, 'MULTI', ...Array(60).fill(`SADD s ${names(50)}`));
+      assert.match(one!.call('EXEC'), /^\[:50( :0){59}\]$/);
+    });
+
+    it('a loader that always has a long transaction open starves no other one', () => {
+      const { world, programs } = start();
+      const lines = (count: number) => ['MULTI', ...Array(count).fill(`SADD s ${names(50)}`)];
+      const [loader, other] = programs(2) as [Program, Program];
+      loader.pipeline(...lines(12));
+      world.run(100);
+      other.pipeline(...lines(12), 'EXEC');
+      for (let round = 0; round < 15; round++) {
+        loader.pipeline('EXEC', ...lines(12));
+        world.run(100);
+      }
+      assert.match(other.take(14, 1), /QUEUED \[:50( :0){11}\]$/);
+    });
+
     it('a connection that subscribes to ever new channels is refused, and keeps its channels', () => {
       const { world, programs, served } = start();
       const [greedy] = programs(1, 'SUBSCRIBE first') as [Program];

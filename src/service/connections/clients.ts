@@ -198,7 +198,9 @@ export class Clients {
     const accept = (link: Stream, trunk: Occupant) =>
       this.isListening ? this.accept(link, remote, profile, trunk) : null;
     const charge = (bytes: number) =>
-      bytes === 0 ? this.ledger.left(former) : this.ledger.charge(former, bytes, 0, false);
+      bytes === 0
+        ? this.ledger.left(former)
+        : this.ledger.charge(former, { buffers: bytes, objects: 0, args: 0 }, false);
     if (stream.lacksHeartbeats) this.trunks.warnOfProxy(remote.host);
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
   }

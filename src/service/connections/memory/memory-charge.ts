@@ -2,14 +2,16 @@ import { ENTERED_BYTES_MIN } from '../../../ledger/rules.ts';
 import type { ClientConnection } from '../client-connection.ts';
 import type { ClientInput } from '../client-input.ts';
 import type { Clients } from '../clients.ts';
+import type { Charge } from './node-ledger.ts';
+
+const entered = (bytes: number): number => (bytes < ENTERED_BYTES_MIN ? 0 : bytes);
 
 /** Adds up the memory of one connection, and enters each change in the ledger. */
 export class MemoryCharge {
   private readonly connection: ClientConnection;
   private readonly clients: Pick<Clients, 'ledger' | 'lingering'>;
   private isStranger = true;
-  private bytes = 0;
-  private objectBytes = 0;
+  private last: Charge = { buffers: 0, objects: 0, args: 0 };
 
   constructor(connection: ClientConnection, clients: Pick<Clients, 'ledger' | 'lingering'>) {
     this.connection = connection;
@@ -30,19 +32,16 @@ export class MemoryCharge {
     const { dispatcher, output, requester, socket, subscribed, transaction } = connection;
     const waitingBytes = dispatcher.next.bytes + (socket.deferred?.bytes ?? 0);
     const used = input.heldBytes + waitingBytes + requester.postponedBytes + output.ownBytes;
-    const objects =
-      input.heapBytes +
-      dispatcher.heapBytes +
-      transaction.heldBytes +
-      subscribed.heldBytes +
-      output.heapBytes;
-    const bytes = used < ENTERED_BYTES_MIN && !isStranger ? 0 : used;
-    const objectBytes = objects < ENTERED_BYTES_MIN ? 0 : objects;
+    const buffers = isStranger ? used : entered(used);
+    const { heapBytes } = dispatcher;
+    const blockedBytes = heapBytes > 0 && socket.isWaitingForKeys ? heapBytes : 0;
+    const objects = entered(transaction.heldBytes + subscribed.heldBytes + blockedBytes);
+    const args = entered(input.heapBytes + heapBytes - blockedBytes + output.heapBytes);
+    const { last } = this;
+    const isSame = buffers === last.buffers && objects === last.objects && args === last.args;
     // Shared messages can grow while the client's own memory doesn't.
-    if (bytes === this.bytes && objectBytes === this.objectBytes && output.queuedBytes === 0)
-      return;
-    this.bytes = bytes;
-    this.objectBytes = objectBytes;
-    this.clients.ledger.charge(connection, bytes, objectBytes, isStranger);
+    if (isSame && output.queuedBytes === 0) return;
+    this.last = { buffers, objects, args };
+    this.clients.ledger.charge(connection, this.last, isStranger);
   }
 }

@@ -18,6 +18,7 @@ import type { NodeOptions } from '../../options.ts';
 import { CLIENTS_HEAP_SHARE, HEAP } from '../../requests/heap-use.ts';
 import type { ClientConnection } from '../client-connection.ts';
 import type { NodeServices } from '../node-services.ts';
+import { TransactionTurns } from './transaction-turns.ts';
 
 const FULL = {
   buffers:
@@ -27,23 +28,29 @@ const FULL = {
     'part of the memory. Use fewer, or raise the memory limit',
 } as const;
 
-/**
- * The ledger of a node (ledger/README.md). Besides buffers, it has two further books. *Objects* stay until
- * their client ends them, so waiting doesn't free them. *Strangers* are connections that have run no
- * command yet; they are closed first.
- */
+/** The memory of one connection, by book. */
+export interface Charge {
+  readonly buffers: number;
+  /** They stay until their client ends them, so waiting doesn't free them. */
+  readonly objects: number;
+  /** The heap that parsed arguments take until their commands are answered. */
+  readonly args: number;
+}
+
+/** The ledger of a node (ledger/README.md). *Strangers* are connections that have run no command yet.
+ *  They are closed first. */
 export class NodeLedger extends Ledger<ClientConnection> {
   readonly messages: SharedMessages<ClientConnection> = new SharedMessages();
   readonly uploads: Uploads<ClientConnection>;
   private readonly objects = new Book<ClientConnection>();
+  private readonly args = new Book<ClientConnection>();
   private readonly strangers = new Book<ClientConnection>();
   private readonly limits: Limits;
   private readonly log: Log;
   private readonly memory: MemoryBudget;
   private readonly node: NodeServices;
   private readonly heapBytesMax: number;
-  /** The transaction that has had the latest turn. */
-  private latest: { client: ClientConnection; untilMs: number } | null = null;
+  private readonly transactions = new TransactionTurns();
 
   constructor({ clock, host, limits, log }: NodeOptions, node: NodeServices, memory: MemoryBudget) {
     super(clock);
@@ -61,7 +68,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
         ),
       // Without a majority, requests are refused as soon as they are read.
       pendingBytes: () =>
-        clock.now() < node.view.hopefulUntilMs ? node.router.unansweredBytes : 0,
+        clock.now() < node.view.hopefulUntilMs ? node.router.unansweredBytes + this.args.bytes : 0,
       resume: ({ socket }) => node.turns.resumeLater(socket),
     });
   }
@@ -69,12 +76,15 @@ export class NodeLedger extends Ledger<ClientConnection> {
   /** `clientsBytesMax`, or less if the node is short of memory. */
   get bytesMax(): number {
     const { clientsBytesMax, entryBytesMax } = this.limits;
-    const leftBytes = this.memory.clientsBytesMax - this.objects.bytes;
-    return Math.min(clientsBytesMax, Math.max(2 * entryBytesMax, leftBytes));
+    return Math.min(clientsBytesMax, Math.max(2 * entryBytesMax, this.memory.clientsBytesMax));
   }
 
   protected override get roomBytes(): number {
-    const possibleBytes = this.usedBytes + this.memory.headroomBytes;
+    const { clientsBytesMax, headroomBytes } = this.memory;
+    const possibleBytes = Math.min(
+      clientsBytesMax - this.objectBytes,
+      this.usedBytes + headroomBytes,
+    );
     return Math.min(this.bytesMax, Math.max(2 * this.limits.entryBytesMax, possibleBytes));
   }
 
@@ -84,7 +94,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
   }
 
   get objectBytes(): number {
-    return this.objects.bytes;
+    return this.objects.bytes + this.args.bytes;
   }
 
   private get objectBytesMax(): number {
@@ -92,18 +102,14 @@ export class NodeLedger extends Ledger<ClientConnection> {
     return Math.min(this.heapBytesMax, Math.max(2 * this.limits.entryBytesMax, shareBytes));
   }
 
-  /** Whether the client's transaction must wait before it grows. While new objects take much memory, long
-   *  transactions take turns, so that none has to fail. */
+  /** Whether the client's transaction must wait before it grows. */
   delaysTransaction(client: ClientConnection): boolean {
-    const { latest, objects } = this;
-    const newBytes = objects.bytes - objects.stuckBytes;
-    if (newBytes === 0 || newBytes <= NEW_OBJECTS_SHARE * this.objectBytesMax) return false;
-    if (client.transaction.heldBytes <= Math.min(TRANSFER_BYTES, this.objectBytesMax / 64))
-      return false;
-    const nowMs = this.clock.now();
-    if (latest !== null && latest.client !== client && nowMs < latest.untilMs)
-      if (latest.client.transaction.isQueueing || objects.bytesOf(latest.client) > 0) return true;
-    this.latest = { client, untilMs: nowMs + STUCK_MS };
+    const newBytes = this.objectBytes - this.objects.stuckBytes;
+    const { objectBytesMax, transactions } = this;
+    const isLong = client.transaction.heldBytes > Math.min(TRANSFER_BYTES, objectBytesMax / 64);
+    if (isLong && newBytes > NEW_OBJECTS_SHARE * objectBytesMax)
+      return !transactions.ask(client, this.clock.now());
+    transactions.leave(client);
     return false;
   }
 
@@ -124,14 +130,16 @@ export class NodeLedger extends Ledger<ClientConnection> {
   }
 
   /** Records the memory of a connection. May take memory from any connection, including this one. */
-  charge(client: ClientConnection, bytes: number, objectBytes: number, isStranger: boolean): void {
-    const { objects, strangers } = this;
-    this.buffers.set(client, bytes);
-    objects.set(client, objectBytes);
-    strangers.set(client, isStranger ? bytes : 0);
-    if (bytes + objectBytes > 0) this.checkLater();
+  charge(client: ClientConnection, charge: Charge, isStranger: boolean): void {
+    const { strangers } = this;
+    this.buffers.set(client, charge.buffers);
+    this.objects.set(client, charge.objects);
+    this.args.set(client, charge.args);
+    strangers.set(client, isStranger ? charge.buffers : 0);
+    if (charge.buffers + charge.objects > 0) this.checkLater();
     while (strangers.bytes > this.limits.clientStrangersBytesMax) strangers.greediest!.shed();
     this.limitObjects();
+    this.limitArguments();
     this.limitBuffers();
   }
 
@@ -141,13 +149,13 @@ export class NodeLedger extends Ledger<ClientConnection> {
   }
 
   left(client: ClientConnection): void {
-    if (this.latest?.client === client) this.latest = null;
-    for (const book of [this.buffers, this.objects, this.strangers]) book.set(client, 0);
+    this.transactions.leave(client);
+    for (const book of [this.buffers, this.objects, this.args, this.strangers]) book.set(client, 0);
     this.uploads.release(client);
   }
 
-  /** One request or reply of the largest size is served however little memory the node has. A lack of
-   *  headroom closes only stuck clients, because it may pass. */
+  /** One request or reply of the largest size is served however little memory the node has. Objects and a
+   *  lack of headroom close only stuck clients, because the others have been admitted. */
   protected override get isExceeded(): boolean {
     const { buffers, limits, messages, usedBytes } = this;
     if (usedBytes <= (buffers.stuckBytes > 0 ? this.roomBytes : this.bytesMax)) return false;
@@ -174,10 +182,25 @@ export class NodeLedger extends Ledger<ClientConnection> {
     const { objects } = this;
     const excessBytes = objects.bytes - this.objectBytesMax;
     if (excessBytes <= 0) return false;
-    // As with buffers, the arguments of one request are accepted.
-    const { dispatcher, socket } = objects.greediest!;
-    const passingBytes = socket.isWaitingForKeys ? 0 : dispatcher.heapBytes;
-    return objects.bytes > this.heapBytesMax || excessBytes > passingBytes;
+    // One transaction may grow for as long as the process can.
+    const client = objects.greediest!;
+    const { heldBytes, isQueueing } = client.transaction;
+    const mayGrow =
+      isQueueing && objects.idleMsOf(client) < STUCK_MS && this.memory.headroomBytes > 0;
+    return objects.bytes > this.heapBytesMax || excessBytes > (mayGrow ? heldBytes : 0);
+  }
+
+  /** As with buffers, one request is always accepted. */
+  private limitArguments(): void {
+    const { args, heapBytesMax, memory } = this;
+    while (args.bytes > Math.min(memory.clientsBytesMax, heapBytesMax)) {
+      const client = args.greediest!;
+      const othersBytes = args.bytes - args.bytesOf(client);
+      if (othersBytes <= memory.clientsBytesMax && args.bytes <= heapBytesMax) return;
+      this.warn('Disconnected', client, 'held the most', 'heap');
+      args.set(client, 0);
+      client.shed();
+    }
   }
 
   /** A transaction fails without harm, so its client can stay. */
@@ -185,7 +208,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
     const { objects } = this;
     while (objects.bytes > 0 && this.hasTooManyObjects) {
       const client = present(objects.firstToGo('bytes'), 'a client with objects');
-      const { socket, subscribed, transaction } = client;
+      const { transaction } = client;
       const { heldBytes } = transaction;
       const bytes = objects.bytesOf(client);
       const mayStay = 2 * heldBytes >= bytes && transaction.giveUp();
@@ -196,17 +219,17 @@ export class NodeLedger extends Ledger<ClientConnection> {
         'held the most',
         'heap',
       );
-      if (mayStay) continue;
-      // A gateway would restore these on a new link.
-      if (socket.isWaitingForKeys || !subscribed.isEmpty) client.expel();
-      else client.shed();
+      // A gateway would restore the objects on a new link.
+      if (!mayStay) client.expel();
     }
   }
 
   protected checked(): boolean {
     const { objects, uploads } = this;
-    // Objects make no progress, so they are stuck after a second, unless they wait for this node.
-    objects.check(CHECK_MS, ({ dispatcher }) => (dispatcher.next.state === 'delayed' ? null : 0));
+    // Of all objects, only a transaction makes progress.
+    objects.check(CHECK_MS, ({ dispatcher, transaction }) =>
+      dispatcher.next.state === 'delayed' ? null : transaction.queue.length,
+    );
     this.limitObjects();
     this.limitBuffers();
     uploads.check();
