@@ -289,6 +289,15 @@ export const problemLabel = ({ code }: Problem): string => code.replaceAll('-', 
 
 export const problemText = ({ message, advice }: Problem): string => `${message} ${advice}`;
 
+type Sizes = Pick<Facts, 'dataBytes' | 'dataBytesMax' | 'memory'>;
+
+const isAboveMaxmemory = ({ dataBytes = 0, dataBytesMax = 0 }: Sizes): boolean =>
+  dataBytesMax > 0 && dataBytes > dataBytesMax;
+
+/** Whether writes that add data get OOM, because of `maxmemory` or the memory of this node. */
+export const refusesWrites = (sizes: Sizes): boolean =>
+  isAboveMaxmemory(sizes) || sizes.memory?.growthBytes === 0;
+
 function isLow(growthBytes: number | null | undefined, dataBytes = 0): boolean {
   return (
     typeof growthBytes === 'number' && (growthBytes === 0 || growthBytes < LOW_SHARE * dataBytes)

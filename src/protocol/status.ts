@@ -47,8 +47,6 @@ export interface Status extends HealthStatus {
   readonly revision: number;
   /** The number of keys in all databases. */
   readonly keys: number;
-  /** The limit on `dataBytes`, which is `maxmemory`; 0 without a limit. */
-  readonly dataBytesMax: number;
   /** The number of connected clients. */
   readonly clients: number;
   /** The gateways heard in the last five seconds: at most 512, and 64 from one IP address. */
@@ -113,6 +111,8 @@ export interface HealthStatus extends SetupStatus, ErrorStatus {
   readonly growthBytes: number | null;
   /** The size of the data, as `maxmemory` counts it. */
   readonly dataBytes: number;
+  /** The limit on `dataBytes`, which is `maxmemory`; 0 without a limit. */
+  readonly dataBytesMax: number;
   /** With a `slow` disk, elections take longer. With a `stalled` one, the node can't vote or lead. */
   readonly diskSpeed: 'ok' | 'slow' | 'stalled';
   /** The time of the fastest recent fsync, or how long a hanging one has been running. */
@@ -164,6 +164,16 @@ export interface MemoryStatus {
   readonly dataLimitBytes: number;
   /** About how much memory the data takes. */
   readonly dataUsedBytes: number;
+  /** The memory that a running command or script is sure to get. */
+  readonly workLimitBytes: number;
+  /** The memory that the clients are sure to get. They may also borrow what the data leaves unused. */
+  readonly clientsLimitBytes: number;
+  /** The memory that the clients hold; null if it is unknown. */
+  readonly clientsUsedBytes: number | null;
+  /** The memory that is set aside for the runtime, its garbage, the log's cache and snapshots. */
+  readonly nodeLimitBytes: number;
+  /** The rest of the resident memory, with freed pages that no account needs; null if it is unknown. */
+  readonly nodeUsedBytes: number | null;
   /** Whether `dataLimitBytes` is lowered by over an eighth, because the process is close to its limit. */
   readonly fragmented: boolean;
   /** By how much the data may grow before this node's memory is full. */

@@ -22,6 +22,7 @@ import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { addressHints } from '../monitor/address-hint.ts';
 import { gatewayTable } from '../monitor/gateway-table.ts';
 import { joinHints } from '../monitor/join-hint.ts';
+import { memoryTable } from '../monitor/memory-table.ts';
 import type { View } from '../monitor/observer.ts';
 import { preferenceHints } from '../monitor/preference-hints.ts';
 import { expiryHint, peerPortHint, problemHints } from '../monitor/problem-hints.ts';
@@ -85,7 +86,11 @@ export const command: CliCommand = {
       const linesOf = ({ reports }: Pick<View, 'reports'>) =>
         settings.flag('json')
           ? reports.map(({ status }) => JSON.stringify(status))
-          : [...statusTable(io, reports), ...gatewayTable(io, reports)];
+          : [
+              ...statusTable(io, reports),
+              ...gatewayTable(io, reports),
+              ...memoryTable(io, reports),
+            ];
       const timeoutMs = settings.duration('timeout', 1);
       const reports =
         watchMs === null

@@ -19,7 +19,9 @@ import {
   type FieldOf,
   gatewaysIn,
   lateCommitsIn,
+  type MemoryAccounts,
   membersIn,
+  memoryAccountsIn,
   type NamedMember,
   NodeStatus,
   slowCommandsIn,
@@ -61,6 +63,8 @@ export interface MemberStatus {
   readonly dataBytes: number | null;
   /** The limit on the size of the data; 0 if there is none. */
   readonly dataBytesMax: number | null;
+  /** The accounts of the member's memory; null if it has no limit. */
+  readonly memory: MemoryAccounts | null;
   /** When the member last finished verifying its files, in ms since 1970; null if it hasn't since its
    *  start. */
   readonly diskCheckedAtMs: number | null;
@@ -480,6 +484,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       vote: null,
       dataBytes: count('dataBytes'),
       dataBytesMax: count('dataBytesMax'),
+      memory: memoryAccountsIn(fields),
       diskCheckedAtMs: count('diskCheckedAtMs'),
       time: timeReportIn(fields),
       version: fields.text('version'),

@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
-import type { GatewayStatus, LongCommand, Status } from '../../protocol/status.ts';
+import type { GatewayStatus, LongCommand, MemoryStatus, Status } from '../../protocol/status.ts';
 
 /** The names of the fields of `Shape` that hold a `Value` or null. */
 export type FieldOf<Shape, Value> = string &
@@ -130,4 +130,27 @@ export function lateCommitsIn(status: NodeStatus): LateCommits | null {
     cause: cause === 'links' || cause === 'snapshot' ? cause : 'members',
     members: late.texts('members') ?? [],
   };
+}
+
+const ACCOUNT_FIELDS = [
+  'limitBytes',
+  'dataLimitBytes',
+  'dataUsedBytes',
+  'workLimitBytes',
+  'clientsLimitBytes',
+  'clientsUsedBytes',
+  'nodeLimitBytes',
+  'nodeUsedBytes',
+] as const satisfies readonly (keyof MemoryStatus)[];
+
+/** The size and use of each account of a node's memory. A figure is null if the node doesn't report it. */
+export type MemoryAccounts = Readonly<Record<(typeof ACCOUNT_FIELDS)[number], number | null>>;
+
+/** Null if the node has no memory limit. */
+export function memoryAccountsIn(status: NodeStatus): MemoryAccounts | null {
+  const memory = status.object('memory');
+  if (memory === null) return null;
+  return Object.fromEntries(
+    ACCOUNT_FIELDS.map((name) => [name, memory.count(name)]),
+  ) as MemoryAccounts;
 }

@@ -1,9 +1,12 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { OK, verbatim } from '../../base/replies/reply.ts';
 import { REDIS_VERSION, VERSION } from '../../base/version.ts';
+import { accountsOf } from '../../ledger/accounts.ts';
 import { formatAddress } from '../../platform/network.ts';
+import { refusesWrites } from '../../protocol/problems.ts';
+import type { MemoryStatus } from '../../protocol/status.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
-import { ASSURED_PART, dataBudgetOf } from '../../replica/space/memory-budget.ts';
+import { ASSURED_PART } from '../../replica/space/memory-budget.ts';
 import type { Client, ConnectionHandler, Services } from '../caller/client.ts';
 import { asAnnounced, asToldTo } from '../members/client-addresses.ts';
 
@@ -128,6 +131,7 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ['used_memory_dataset', dataBytes],
     ...sizeFields('maxmemory', lowestLimit(view)),
     ['maxmemory_policy', 'noeviction'],
+    ['memory_refuses_writes', refusesWrites(view.stats) ? 1 : 0],
   ];
   if (host === null) return data;
   const { usedBytes, residentBytes, residentPeakBytes, systemBytes } = host.memory();
@@ -141,25 +145,38 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ...sizeFields('memory_limit', memory?.limitBytes ?? 0),
     ...sizeFields('memory_data_limit', memory?.dataLimitBytes ?? 0),
     ...sizeFields('memory_data_used', memory?.dataUsedBytes ?? 0),
+    ...(memory === null ? [] : otherAccounts(memory)),
   ];
 }
 
+/** No command runs while a node answers, so the account for work has no use to show. */
+const otherAccounts = (memory: MemoryStatus): Fields => [
+  ...sizeFields('memory_work_limit', memory.workLimitBytes),
+  ...sizeFields('memory_clients_limit', memory.clientsLimitBytes),
+  ...sizeFields('memory_clients_used', memory.clientsUsedBytes),
+  ...sizeFields('memory_node_limit', memory.nodeLimitBytes),
+  ...sizeFields('memory_node_used', memory.nodeUsedBytes),
+];
+
 /**
  * The setting `maxmemory`, or the size of data that this node's memory is sure to hold, if that is lower.
- * The budget can suddenly fall to its assured part, so an alert at 90 % of the whole would be late.
+ * Fragmentation can lower the budget, so an alert at 90 % of the whole would be late.
  */
 function lowestLimit({ stats: { dataBytes, dataBytesMax, memory } }: NodeView): number {
   if (memory === null) return dataBytesMax;
-  const assuredBytes = ASSURED_PART * dataBudgetOf(memory.limitBytes);
+  const assuredBytes = ASSURED_PART * accountsOf(memory.limitBytes).data;
   const share = assuredBytes < memory.dataLimitBytes ? assuredBytes / memory.dataLimitBytes : 1;
   const fittingBytes = Math.floor(share * (dataBytes + memory.growthBytes));
   return Math.min(fittingBytes, dataBytesMax || Number.POSITIVE_INFINITY);
 }
 
-const sizeFields = (name: string, bytes: number): Fields => [
-  [name, bytes],
-  [`${name}_human`, humanBytes(bytes)],
-];
+const sizeFields = (name: string, bytes: number | null): Fields =>
+  bytes === null
+    ? []
+    : [
+        [name, bytes],
+        [`${name}_human`, humanBytes(bytes)],
+      ];
 
 /**
  * The Persistence section of INFO. Some clients send nothing while `loading` is 1. So `loading` is 0 on a

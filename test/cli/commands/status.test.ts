@@ -107,6 +107,7 @@ describe('dkvs status', () => {
       vote: true,
       dataBytes: 1000,
       dataBytesMax: 0,
+      memory: null,
       diskCheckedAtMs: null,
       diskSpeed: null,
       gateways: [],
@@ -143,6 +144,7 @@ describe('dkvs status', () => {
       vote: false,
       dataBytes: null,
       dataBytesMax: null,
+      memory: null,
       diskCheckedAtMs: null,
     });
   });

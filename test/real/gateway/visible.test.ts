@@ -85,7 +85,7 @@ it('a gateway is visible at its node, also after a restart of the node', async (
   const { id, ...shown } = (await gateways())![0]!;
   const place = { host: hostname(), ip: '127.0.0.1', listen: `127.0.0.1:${listen}` };
   assert.deepEqual(shown, { ...place, version: VERSION, clients: 1 });
-  const row = (await rig.status()).split('\n').at(-2)!;
+  const row = (await rig.status()).split('\n\n')[1]!.split('\n').at(-1)!;
   assert.deepEqual(row.split(/ +/), [...Object.values(place), VERSION, '1', '1']);
   assert.match(await ask(program, 'INFO gateways'), new RegExp(`gateway0:id=${id},.*clients=1,`));
   const metrics = await rig.metrics();

@@ -60,7 +60,7 @@ for (const [what, lose] of Object.entries(LOSSES)) {
       assert.match(checks[1]!.text, /no longer in the data directory/);
       const { code, out, err } = await dkvsStatus(cluster);
       assert.equal(code, 5);
-      assert.match(out, / files missing\n$/);
+      assert.match(out, / files missing\n\nMEMORY/);
       assert.match(err, /is no longer in the data directory of n1/);
       assert.match(err, /put it back, and restart the node/);
       await cluster.stop('n1', 60_000);

@@ -238,6 +238,18 @@ describe('the budget of the data', () => {
     assert.deepEqual([process.garbage, process.collections], [0, ['young']]);
   });
 
+  it('is reported with the other accounts, which together hold the whole process', () => {
+    const process = new Process();
+    process.load = 20;
+    process.budget.measureClients = () => 20 * MIB;
+    process.change(500, 500, 530);
+    const { clientsUsedBytes, dataUsedBytes, nodeUsedBytes } = process.budget.status!;
+    assert.deepEqual(
+      [dataUsedBytes, clientsUsedBytes, nodeUsedBytes],
+      [500 * MIB, 20 * MIB, 78 * MIB],
+    );
+  });
+
   it('holds a second state if both fit into it', () => {
     const process = new Process();
     assert.equal(process.budget.holdsSecondState(900 * MIB), true);

@@ -58,6 +58,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
     this.log = log;
     this.memory = memory;
     this.node = node;
+    memory.measureClients = () => Math.round(this.usedBytes + this.objectBytes);
     this.heapBytesMax = CLIENTS_HEAP_SHARE * (host?.heapBytesMax ?? Number.POSITIVE_INFINITY);
     this.uploads = new Uploads(this, {
       // Long copies rarely fit into the allocator's holes, so they make the process grow.

@@ -155,7 +155,9 @@ async function untilEmpty(cluster: Cluster, name: string, limitBytes: number): P
     const memory = (await statusOf(cluster, name)).memory!;
     text = JSON.stringify(memory);
     return (
-      memory.dataUsedBytes < EMPTY_DATA_BYTES && memory.dataLimitBytes === budgetOf(limitBytes)
+      memory.dataUsedBytes < EMPTY_DATA_BYTES &&
+      memory.clientsUsedBytes === 0 &&
+      memory.dataLimitBytes === budgetOf(limitBytes)
     );
   };
   await until(isEmpty, () => `empty accounts on ${name}: ${text}`);
