@@ -348,8 +348,8 @@ describe('a node', { skip: slow }, () => {
   test("counts the buffered input of paused links as its clients' memory", () => {
     const world = new GatewayWorld();
     const node = world.leader!;
-    const { limits } = (node.replica!.service as ClientService)['node'].clients;
-    const usedBytes = () => limits.usedBytes;
+    const { ledger } = (node.replica!.service as ClientService)['node'].clients;
+    const usedBytes = () => ledger.usedBytes;
     const { open, raw } = rawTrunk(world, node);
     open(1, 'BLPOP jobs 60\r\n');
     const frames = new FrameWriter();

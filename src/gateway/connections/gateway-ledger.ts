@@ -94,10 +94,11 @@ export class GatewayLedger extends Ledger<BufferUser> {
 
   private favourNext(): void {
     const { favoured, line } = this;
+    // A request is held twice while it is sent on.
     const hasRoom = () =>
       favoured.size === 0
         ? this.mayBegin(null, 0)
-        : this.fits((favoured.size + 1) * this.turnBytes);
+        : this.fits(2 * (favoured.size + 1) * this.turnBytes);
     for (let user = line.take(hasRoom); user !== null; user = line.take(hasRoom)) {
       favoured.set(user, { trafficBytes: user.trafficBytes, slowChecks: 0 });
       this.began(user, this);
