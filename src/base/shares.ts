@@ -51,6 +51,10 @@ export const ARRANGE_WORK_PER_TURN = 20_000;
 /** Each entry advances a sort by this much (kv/memory/radix-sort.ts), about the time of a SET. */
 export const SORT_UNITS_PER_ENTRY = 128;
 
+/** The longest time that a turn spends on PREFIXES, and the most steps of that survey. */
+export const SURVEY_MS_PER_TURN = 1;
+export const SURVEY_STEPS_PER_TURN = 32;
+
 /** The pause between two reads of the disk check. It keeps no pace, because nothing waits for it. */
 export const DISK_CHECK_IDLE_PAUSE_MS = 100;
 export const DISK_CHECK_BUSY_PAUSE_MS = 1000;

@@ -17,6 +17,7 @@ const files: ReadonlyMap<string, () => Promise<{ readonly command: CliCommand }>
   ['transfer', () => import('./commands/transfer.ts')],
   ['monitor', () => import('./commands/monitor.ts')],
   ['top', () => import('./commands/top.ts')],
+  ['prefixes', () => import('./commands/prefixes.ts')],
   ['prompt', () => import('./commands/prompt.ts')],
   ['backup', () => import('./commands/backup.ts')],
   ['recover', () => import('./commands/recover.ts')],

@@ -221,6 +221,11 @@ export abstract class StateView {
     return this.state.databases.open(database).hasWithoutCost(key);
   }
 
+  /** The revision that wrote a key; null if it doesn't exist. */
+  revisionOf(database: number, key: Uint8Array): Revision | null {
+    return this.state.databases.open(database).get(key)?.modRevision ?? null;
+  }
+
   /** Whether the key exists and has a value of another type. */
   hasOtherType(database: number, key: Uint8Array, type: ValueType): boolean {
     return this.context.entry.inDatabase(database, () => this.context.hasOtherType(key, type));
@@ -236,6 +241,11 @@ export abstract class StateView {
   *keysBefore(serial: number, database = 0): Iterable<Item> {
     const keyspace = this.state.databases.open(database);
     for (const item of keyspace.createdBefore(serial)) if (!keyspace.isDue(item)) yield item;
+  }
+
+  /** Like `keysBefore`, but with the expired keys that await their removal, so each step is short. */
+  storedKeysBefore(serial: number, database: number): Iterable<Item> {
+    return this.state.databases.open(database).createdBefore(serial);
   }
 
   /** The keys that are not below `start`, in byte order. Don't apply anything during the iteration. */

@@ -66,6 +66,7 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     ['wrong passwords', wrong('AUTH', 20)],
     ['wrong passwords in HELLO', wrong('HELLO 2 AUTH', 20)],
     ['TOP', ['TOP 600000']],
+    ['PREFIXES', ['PREFIXES 600000 20']],
   ] as const)
     for (const [afterMs, laterMs] of [
       [0, 510],

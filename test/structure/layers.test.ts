@@ -224,6 +224,7 @@ describe('the folders of service/', () => {
     'gateway',
     'requests',
     'load',
+    'prefixes',
     'members',
     'unserved',
     'forwarding',

@@ -33,7 +33,7 @@ export const ANYWHERE = `
 xinfo object memory config acl script ping echo quit hello auth reset select client reads
 subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe pubsub cluster readonly
 readwrite asking sentinel forward gateway command info lolwut module role slowlog status time
-wait function backup hotkeys latency top changes`;
+wait function backup hotkeys latency prefixes top changes`;
 
 /** The commands in READS and WRITES that name no key. */
 export const KEYLESS = `

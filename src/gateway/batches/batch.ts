@@ -35,6 +35,7 @@ import { type Sender, Transmission } from './transmission.ts';
 
 const ANY_SESSION = encodeRequest(['GATEWAY', 'SESSION']);
 const RECENT_SESSION = encodeRequest(['GATEWAY', 'SESSION', RECENT]);
+const MEASURING: ReadonlySet<string> = new Set(['top', 'prefixes']);
 const UNLIMITED = Number.POSITIVE_INFINITY;
 /** A node appends a transmission of up to this size before it reads the next one, even on a new link. It
  *  takes any number of steps with short replies. */
@@ -168,9 +169,9 @@ export class Batch implements Work, Sender, CurrentBatch {
     return connection.isOutputFull && this.isOnlyReading && !connection.mustEnd;
   }
 
-  private get isTop(): boolean {
+  private get isMeasuring(): boolean {
     const { kind, steps } = this;
-    return kind === 'plain' && !steps.areAnswered && steps.first.command.name === 'top';
+    return kind === 'plain' && !steps.areAnswered && MEASURING.has(steps.first.command.name);
   }
 
   private get isDropped(): boolean {
@@ -359,8 +360,8 @@ export class Batch implements Work, Sender, CurrentBatch {
     if (!link.owesReplies) return;
     if (this.kind !== 'blocked') {
       if (connection.isGone) link.close();
-      // As at a node, TOP ends with its client's input. Other writers may be waiting for this client.
-      else if (connection.hasInputEnded && this.isTop) link.end();
+      // As at a node, a measurement ends with its client's input. Other writers may be waiting for this client.
+      else if (connection.hasInputEnded && this.isMeasuring) link.end();
     } else if (connection.mustEnd) link.close();
     else if (connection.hasInputEnded) link.end();
     else if (connection.input.backlogLength > BLOCKED_INPUT_BYTES_MAX) {

@@ -77,7 +77,7 @@ const CLASSES: Readonly<Record<Name, CommandClass>> = {
   ...all('subscription', 'subscribe', 'psubscribe', 'ssubscribe'),
   ...all('subscription', 'unsubscribe', 'punsubscribe', 'sunsubscribe'),
   ...all('clients', 'client|kill', 'client|list', 'client|unblock'),
-  ...all('unrepeatable', 'explain', 'indb', 'top', 'transfer'),
+  ...all('unrepeatable', 'explain', 'indb', 'prefixes', 'top', 'transfer'),
   ...all('unrepeatable', 'member|add', 'member|check', 'member|move', 'member|remove'),
   ...all('cluster', 'cluster|countkeysinslot', 'cluster|help', 'cluster|info', 'cluster|keyslot'),
   ...all('cluster', 'cluster|myid', 'cluster|nodes', 'cluster|shards', 'cluster|slots'),

@@ -1,3 +1,4 @@
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Revision } from '../../base/log/ids.ts';
 import { bytesIn } from '../collections/stored.ts';
 import type { ValueType } from '../collections/value-type.ts';
@@ -17,6 +18,20 @@ export class Item {
   /** The key as a byte string. */
   get key(): string {
     return this.cells.key(this.address);
+  }
+
+  get keyLength(): number {
+    return this.cells.keyLength(this.address);
+  }
+
+  /** Like `key`, but at most this many bytes of it. */
+  keyStart(bytesMax: number): string {
+    const from = this.cells.keyFrom(this.address);
+    return byteString(
+      this.cells.bytes(this.address),
+      from,
+      from + Math.min(this.keyLength, bytesMax),
+    );
   }
 
   /** The value as a byte string. For a collection: its packed elements, or the summary of a large one. */

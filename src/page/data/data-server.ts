@@ -19,7 +19,11 @@ export class DataError extends Error {
   }
 }
 
-async function request<Reply>(name: string, body: string | null): Promise<Reply> {
+async function request<Reply>(
+  name: string,
+  body: string | null,
+  signal?: AbortSignal,
+): Promise<Reply> {
   // The page's own address names the database.
   const response = await fetch(at(`data/${name}${location.search}`), {
     method: body === null ? 'GET' : 'POST',
@@ -28,7 +32,7 @@ async function request<Reply>(name: string, body: string | null): Promise<Reply>
     body,
     cache: 'no-store',
     // A login waits for as long as the visitor types the password.
-    signal: name === 'login' ? null : AbortSignal.timeout(TIMEOUT_MS),
+    signal: signal ?? (name === 'login' ? null : AbortSignal.timeout(TIMEOUT_MS)),
   }).catch(() => {
     throw new DataError(0, 'The server of this page doesn’t answer.');
   });
@@ -45,8 +49,11 @@ export const askAccess = (how: 'access' | 'login'): Promise<DataAccess> => reque
 /** For each database, whether it is known to have keys. */
 export const askDatabases = (): Promise<readonly boolean[]> => request('databases', null);
 
-/** Sends one request for data to the server, and returns its reply. @throws DataError */
+/** Sends one request for data to the server, and returns its reply.
+ *  @param signal replaces the usual time limit
+ *  @throws DataError */
 export const ask = <Name extends keyof DataCalls>(
   name: Name,
   query: QueryOf<Name>,
-): Promise<ReplyOf<Name>> => request(name, JSON.stringify(query));
+  signal?: AbortSignal,
+): Promise<ReplyOf<Name>> => request(name, JSON.stringify(query), signal);

@@ -7,6 +7,7 @@ import { Poller } from './poller.ts';
 import { showDatabases } from './views/database-choice.ts';
 import { Editor, type OpenForm } from './views/editor.ts';
 import { type DetailHost, KeyView } from './views/key-view.ts';
+import { MemoryView } from './views/memory-view.ts';
 import { QueueView } from './views/queue-view.ts';
 import { type Selection, TreeView } from './views/tree-view.ts';
 
@@ -40,7 +41,7 @@ class DataPage {
   private readonly host: DetailHost;
   /** The last error of each poller that has one. */
   private readonly problems = new Map<Poller, string>();
-  private detail: KeyView | QueueView | null = null;
+  private detail: KeyView | QueueView | MemoryView | null = null;
   private isLoggedOut = false;
 
   constructor({ canEdit, user }: DataAccess) {
@@ -57,6 +58,7 @@ class DataPage {
       facts: this.poll(() => tree.readFacts().catch((error) => showRefusal(null, error))),
       detail: this.poll(async () => {
         const { detail } = this;
+        if (detail instanceof MemoryView) return false;
         await detail?.refresh().catch((error) => showRefusal(detail, error));
         return false;
       }),
@@ -73,6 +75,9 @@ class DataPage {
     };
     byId('new-key').hidden = !canEdit;
     byId('new-key').addEventListener('click', () => this.newKey());
+    byId('show-memory').addEventListener('click', () =>
+      this.select({ kind: 'memory', name: '' }, false),
+    );
     byId('back').addEventListener('click', () => {
       document.body.classList.remove('has-detail');
       tree.focus();
@@ -107,8 +112,12 @@ class DataPage {
   }
 
   private select(selection: Selection, isNew: boolean): void {
-    const View = selection.kind === 'key' ? KeyView : QueueView;
-    this.detail = new View(selection.name, this.host);
+    if (this.detail instanceof MemoryView) this.detail.close();
+    const { kind, name } = selection;
+    this.detail =
+      kind === 'memory'
+        ? new MemoryView()
+        : new (kind === 'key' ? KeyView : QueueView)(name, this.host);
     byId('opened').replaceChildren(this.detail.element);
     byId('detail').scrollTop = 0;
     document.body.classList.add('has-detail');

@@ -1,3 +1,5 @@
+import type { PrefixRow, Usage } from '../../protocol/prefixes.ts';
+
 /** What the data page and its server send to each other, as JSON. */
 
 /** Any bytes, as a string with one character for each byte. */
@@ -21,6 +23,7 @@ export interface DataCalls {
   /** Reads one page of a key's value. The reply is null if the key doesn't exist. */
   readonly value: [ValueQuery, ValuePage | null];
   readonly queue: [QueueQuery, QueuePage];
+  readonly memory: [MemoryQuery, MemoryPage];
   /** Applies an edit. The reply is null if it was applied, and otherwise the conflict. */
   readonly edit: [Edit, Conflict | null];
   readonly job: [JobEdit, Conflict | null];
@@ -28,6 +31,23 @@ export interface DataCalls {
 
 export type QueryOf<Name extends keyof DataCalls> = DataCalls[Name][0];
 export type ReplyOf<Name extends keyof DataCalls> = DataCalls[Name][1];
+
+export interface MemoryQuery {
+  /** How long to watch for growth; 0 for sizes only. */
+  readonly seconds: number;
+}
+
+/** What fills the memory, in all databases. */
+export interface MemoryPage {
+  /** The time over which growth was measured; null if it wasn't. */
+  readonly durationMs: number | null;
+  readonly total: Usage;
+  readonly rows: readonly PrefixRow[];
+  /** The positions of the rows that grow steadily, the most worrying first. */
+  readonly growing: readonly number[];
+  /** Sentences about what may be missing. */
+  readonly notes: readonly string[];
+}
 
 /** The query for one step of SCAN. */
 export interface KeysQuery {

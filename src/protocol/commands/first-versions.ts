@@ -24,7 +24,7 @@ const MINOR: Readonly<Record<FirstWord<ConnectionCommandName>, number> & Record<
   ...since(9, ['backup|entries', 'backup|log', 'backup|open', 'indb']),
   ...since(14, ['gateway']),
   ...since(16, ['hotkeys', 'top']),
-  ...since(17, ['acl|log', 'latency']),
+  ...since(17, ['acl|log', 'latency', 'prefixes']),
 };
 
 function since<const Name extends string>(minor: number, names: readonly Name[]) {

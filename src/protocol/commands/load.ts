@@ -62,6 +62,18 @@ export const loadCommands = defineConnectionCommands([
   },
   {
     ...measuring,
+    name: 'prefixes',
+    flags: ['admin', 'blocking'],
+    complexity: 'O(N) for N keys, in slices between other commands',
+    summary: "Returns the size and growth of this node's keys, by database and prefix.",
+    syntax: 'PREFIXES milliseconds rows',
+    remark:
+      'Returns a string of JSON for [`dkvs prefixes`](command-line.md#dkvs-prefixes), which has ' +
+      'stable fields. It watches growth for this time, up to ten minutes; 0 measures only sizes. Has ' +
+      'only the keys and databases that the user may read. A node runs two at a time.',
+  },
+  {
+    ...measuring,
     name: 'top',
     flags: ['admin', 'blocking'],
     summary:

@@ -15,6 +15,7 @@ const READING_STATE: ReadonlySet<string> = new Set([
   'config|get',
   'hello',
   'info',
+  'prefixes',
   'wait',
 ]);
 

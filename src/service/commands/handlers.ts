@@ -18,6 +18,7 @@ import * as config from './config.ts';
 import { explain } from './diagnosis/explain.ts';
 import * as hotkeys from './diagnosis/hotkeys.ts';
 import * as latency from './diagnosis/latency.ts';
+import { prefixes } from './diagnosis/prefixes.ts';
 import * as slowlog from './diagnosis/slowlog-commands.ts';
 import { top } from './diagnosis/top.ts';
 import { gateway } from './gateway/gateway-command.ts';
@@ -149,6 +150,7 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   'latency|histogram': latency.histogram,
   'latency|latest': latency.latest,
   top,
+  prefixes,
   info,
   lolwut: server.lolwut,
   'module|help': help('module'),

@@ -228,7 +228,7 @@ describe('an operator', () => {
     assert.ok(connections <= 2);
   });
 
-  it('finds the program that fills the memory, and its keys', {
+  it('finds the program that sends the most, and the biggest keys', {
     skip: missingTool('redis-cli'),
   }, async () => {
     await startInnocents();
@@ -242,7 +242,6 @@ describe('an operator', () => {
       await shell(inManual('redis-cli -u "$REDIS_URL" --memkeys')),
       /Biggest string found .*thumb:huge/,
     );
-    assert.match(await shell(inManual('redis-cli -u "$REDIS_URL" --scan')), /^ +\d+ thumb$/m);
   });
 
   it('sees the queue of BullMQ', { skip: missingBullMq }, async (t) => {

@@ -181,6 +181,7 @@ export const examples: Readonly<Record<string, string | readonly string[]>> = {
   'hotkeys|reset': 'HOTKEYS RESET',
   'hotkeys|start': 'HOTKEYS START METRICS 1 CPU DURATION 1',
   'hotkeys|stop': 'HOTKEYS STOP',
+  prefixes: 'PREFIXES 0 1',
   top: 'TOP 1',
   status: 'STATUS',
   time: 'TIME',

@@ -9,9 +9,9 @@ import type { Bytes, KeyFacts, KeysPage } from '../messages.ts';
 import { LiveRows } from './live-rows.ts';
 import { badge, bytesLine, counted } from './parts.ts';
 
-/** A key or a queue that the right side shows. */
+/** What the right side shows: a key, a queue, or what fills the memory. */
 export interface Selection {
-  readonly kind: 'key' | 'queue';
+  readonly kind: 'key' | 'queue' | 'memory';
   readonly name: Bytes;
 }
 

@@ -1,15 +1,16 @@
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../../client/client.ts';
 import { ReplyError, UnknownOutcomeError } from '../../../client/errors.ts';
 import type { DataAccess, DataCalls, QueryOf, ReplyOf } from '../../../page/data/messages.ts';
 import { checkAction, checkOwnPage, hasToken } from '../origin.ts';
-import { bodyOf, HttpError, type Route, sendJson } from '../reply.ts';
+import { bodyOf, HttpError, type Route, sendJson, untilClosed } from '../reply.ts';
 import type { Site } from '../site.ts';
 import { accessErrorOf, loginOf, needsLogin, type Visit, type Visitors } from '../visitors.ts';
 import { databaseOf, databasesWithKeys } from './databases.ts';
 import { applyEdit } from './edits.ts';
 import { factsOf, scanKeys } from './keys.ts';
 import { dataLimits } from './limits.ts';
+import { readMemory } from './memory.ts';
 import { hasCode, NodeReader } from './node-reader.ts';
 import { Pacer } from './pacer.ts';
 import { queryIn } from './queries.ts';
@@ -47,6 +48,12 @@ export class DataRoutes {
       ),
       this.reading('value', readValue),
       this.reading('queue', readQueue),
+      this.route('POST', 'memory', (request, response) =>
+        this.asReader(request, async ({ client }) => {
+          const query = queryIn('memory', await bodyOf(request));
+          return readMemory(client, site.nodes, query, untilClosed(response));
+        }),
+      ),
       this.changing('edit', applyEdit),
       this.changing('job', editJob),
     ];
@@ -55,11 +62,11 @@ export class DataRoutes {
   private route(
     method: Route['method'],
     name: string,
-    answer: (request: IncomingMessage) => Promise<unknown>,
+    answer: (request: IncomingMessage, response: ServerResponse) => Promise<unknown>,
   ): readonly [string, Route] {
     const handle: Route['handle'] = async (request, response) => {
       checkOwnPage(request);
-      sendJson(response, await answer(request));
+      sendJson(response, await answer(request, response));
     };
     return [`/data/${name}`, { method, handle }];
   }

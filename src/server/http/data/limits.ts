@@ -19,6 +19,10 @@ export const dataLimits = {
   truncatedBytes: 256,
   /** The most groups of a stream, and the most consumers and pending entries of a group. */
   groupsMax: 50,
+  /** The rows of the view of the memory, its longest watch for growth, and how much longer it may take. */
+  memoryRows: 30,
+  memorySecondsMax: 60,
+  memoryMs: 300_000,
   queryBytesMax: 1024 * 1024,
   /** The maximum size of an edit request. It has the old and the new value, and JSON needs up to six
    *  characters for a byte. */

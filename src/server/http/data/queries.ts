@@ -50,6 +50,12 @@ const FORMS: Record<keyof DataCalls, Test> = {
     stage: matching(/^(waiting|delayed|running|failed)$/),
     from: (from) => Number.isSafeInteger(from) && Number(from) >= 0,
   }),
+  memory: object({
+    seconds: (seconds) =>
+      Number.isInteger(seconds) &&
+      Number(seconds) >= 0 &&
+      Number(seconds) <= dataLimits.memorySecondsMax,
+  }),
   job: object({ queue: bytes, id: bytes, action: matching(/^(retry|remove)$/) }),
   edit: object({
     checks: list(object({ command, expected: orNull(bytes) }), 0, 8),
