@@ -13,11 +13,13 @@ import { NodeList } from './views/node-list.ts';
 import { actionTexts } from './views/node-row.ts';
 import { openPrompt, showHint } from './views/prompt.ts';
 import { showSlowCommands } from './views/slow-commands.ts';
-import { offerTraffic, showTraffic } from './views/traffic-panel.ts';
+import { isTrafficRunning, offerTraffic, showTraffic } from './views/traffic-panel.ts';
 
 /** The interval between updates of the stats. Faster changes would be hard to read. */
 const STATS_MS = 250;
 const ASK_SLOWEST_MS = 3000;
+/** The buttons that act on the cluster. */
+const ACTING = '.action, .suggestion, #toggle-traffic, #warning button';
 
 const server = new Server(location.hash.slice(1));
 const minute = new RecentSamples();
@@ -70,10 +72,10 @@ function setConnected(value: boolean): void {
 
 function showRefusal(): void {
   setConnected(false);
-  byId('lost').hidden = true;
-  byId('refused').hidden = false;
-  if (latest !== null) return;
-  for (const part of document.querySelectorAll('main > :not(p)')) part.remove();
+  // The last state is from the moment when the nodes stopped answering this visitor.
+  for (const part of document.querySelectorAll<HTMLElement>('main > *, #term'))
+    part.hidden = part.id !== 'refused';
+  document.title = 'DKVS';
 }
 
 async function run(line: string): Promise<CommandReply> {
@@ -87,13 +89,17 @@ async function run(line: string): Promise<CommandReply> {
 async function act(node: string, action: NodeAction): Promise<void> {
   const warning = latest && majorityWarning(latest, node, action);
   if (warning === null) return send(node, action);
+  confirm(warning, `${actionTexts[action]} ${node} anyway`, () => send(node, action));
+}
+
+function confirm(warning: string, verb: string, proceed: () => void): void {
   const dialog = byId<HTMLDialogElement>('warning');
   setText(byId('risk'), warning);
-  setText(byId('anyway'), `${actionTexts[action]} ${node} anyway`);
+  setText(byId('anyway'), verb);
   byId('cancel').onclick = () => dialog.close();
   byId('anyway').onclick = () => {
     dialog.close();
-    send(node, action);
+    proceed();
   };
   dialog.showModal();
 }
@@ -130,6 +136,22 @@ setInterval(() => {
 }, STATS_MS);
 
 for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
+// The second click of a double click would hit the button that has replaced the first one.
+addEventListener(
+  'click',
+  (event) => {
+    if (event.detail > 1 && (event.target as Element).closest(ACTING)) event.stopPropagation();
+  },
+  { capture: true },
+);
+for (const link of document.querySelectorAll<HTMLAnchorElement>('.pages a')) {
+  link.addEventListener('click', (event) => {
+    if (!isTrafficRunning() || event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    const warning = 'Leaving this page ends the traffic. To keep it, open the link in a new tab.';
+    confirm(warning, 'Leave anyway', () => location.assign(link.href));
+  });
+}
 reloadOnNewToken();
 openPrompt(run);
 offerTraffic(

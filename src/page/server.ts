@@ -24,6 +24,8 @@ export const reloadOnNewToken = (): void => addEventListener('hashchange', () =>
 /** The page's client for the HTTP server that delivered it. */
 export class Server {
   private readonly headers: Readonly<Record<string, string>>;
+  /** Ends the pending requests when the page is left. A browser may keep them for its Back button. */
+  private visit = new AbortController();
 
   /**
    * @param token the token from the link that the server has printed; without one, the page can only
@@ -31,6 +33,10 @@ export class Server {
    */
   constructor(token: string) {
     this.headers = { [tokenHeader]: token };
+    addEventListener('pagehide', () => {
+      this.visit.abort();
+      this.visit = new AbortController();
+    });
   }
 
   /**
@@ -134,7 +140,8 @@ export class Server {
   }
 
   private post(path: string, body: string, keepalive = false): Promise<Response> {
-    return fetch(at(path), { method: 'POST', headers: this.headers, body, keepalive });
+    const signal = keepalive ? null : this.visit.signal;
+    return fetch(at(path), { method: 'POST', headers: this.headers, body, keepalive, signal });
   }
 }
 

@@ -61,7 +61,7 @@ export function totalOf(rows: readonly Usage[]): Usage {
   };
 }
 
-/** The rows that grow steadily. New keys without a TTL come first, because they never leave by themselves. */
+/** The rows that grow steadily. New keys without a TTL come first, because they stay. */
 export function growingRows(rows: readonly PrefixRow[]): readonly PrefixRow[] {
   const lasting = ({ growth }: PrefixRow) => Math.max(0, growth!.bytesWithoutTtl);
   const gainsKeys = ({ growth }: PrefixRow) => Number(growth!.keysWithoutTtl > 0);

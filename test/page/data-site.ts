@@ -28,7 +28,8 @@ export class DataSite {
   /** Errors of the page's scripts, requests to other hosts, and what the security policy has blocked. */
   readonly offences: string[] = [];
   readonly address: string;
-  readonly origin: string;
+  /** The scheme, host and port of the link that was printed last. */
+  origin = '';
   /** The token in the link that was printed last. */
   token = '';
   readonly client: Client;
@@ -42,15 +43,14 @@ export class DataSite {
     this.browser = browser;
     this.address = operator.address(0);
     this.port = Number(this.address.split(':')[1]);
-    this.origin = `http://${operator.address(5)}`;
     this.client = connect([this.address], { deadlineMs: PATIENCE_MS });
   }
 
   /** @param variables the environment of the cluster's first start, as `NAME=value` */
-  static async start(nodes = 1, variables = ''): Promise<DataSite> {
+  static async start(nodes = 1, variables = '', flags = ''): Promise<DataSite> {
     const options = { executablePath: pathOfTool('chromium')!, timeout: PATIENCE_MS };
     const site = new DataSite(await Operator.create(), await chromium.launch(options));
-    await site.startCluster(`--nodes ${nodes}`, variables);
+    await site.startCluster(`--nodes ${nodes} ${flags}`, variables);
     return site;
   }
 
@@ -59,7 +59,8 @@ export class DataSite {
     const line = `dkvs cluster --port ${port} --http=${port + 5} ${flags}`;
     this.cluster = operator.type(variables === '' ? line : `export ${variables}\n${line}`);
     await this.cluster.prints(/Ctrl-C stops/);
-    this.token = /http:\S+#(\S+)/.exec(this.cluster.output)![1]!;
+    const link = new URL(/https?:\S+#\S+/.exec(this.cluster.output)![0]);
+    [this.origin, this.token] = [link.origin, link.hash.slice(1)];
   }
 
   async stopCluster(): Promise<void> {

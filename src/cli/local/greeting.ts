@@ -29,7 +29,13 @@ export function greeting(cluster: StartedCluster, io: Io): readonly string[] {
   const control = (words: string) => controlCommand(io, directory, words);
   const sections = [
     [`DKVS: ${nodes} at ${members.map(formatAddress).join(' ')}, data in ${directory}`],
-    pageUrl && ['  Watch it in a browser, and see what happens when nodes fail:', `    ${pageUrl}`],
+    pageUrl && [
+      '  Watch it in a browser, and see what happens when nodes fail:',
+      `    ${pageUrl}`,
+      ...(cluster.authority === null
+        ? []
+        : [`    The browser warns until it trusts ${cluster.authority}.`]),
+    ],
     gateway && [
       `  Give Redis programs the gateway's URL${survivesFailure ? ', which works whichever node fails' : ''}:`,
       `    ${gateway.url}`,

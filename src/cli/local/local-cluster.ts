@@ -156,7 +156,7 @@ export class LocalCluster {
         gateway: () => this.gatewayOfPage,
         replace: (name) => this.replace(name, null),
       },
-      this.tls.client,
+      this.tls,
       this.client,
     );
   }

@@ -13,8 +13,9 @@ import {
 import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
 import { nodeTransport, transportWithTls } from '../../nodejs/network/client-transport.ts';
 import type { Settings } from '../../nodejs/settings/settings.ts';
-import { createSecret } from '../../nodejs/tls/local-certificates.ts';
-import type { ClientTls } from '../../nodejs/tls/settings.ts';
+import { Credentials } from '../../nodejs/tls/credentials.ts';
+import { createSecret, type LocalTls } from '../../nodejs/tls/local-certificates.ts';
+import { readPemFiles } from '../../nodejs/tls/pem-files.ts';
 import type { NodeAction } from '../../page/live-cluster.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
@@ -124,7 +125,7 @@ const localNodes = (
 });
 
 /**
- * Serves the live page of a local cluster.
+ * Serves the live page of a local cluster. With TLS, it uses the nodes' certificate.
  * @param client used for health checks
  * @throws CliError if the chosen port is in use
  */
@@ -132,7 +133,7 @@ export async function openLocalPage(
   { isChosen, port }: HttpPort,
   directory: string,
   nodes: PageNodes,
-  tls: ClientTls | false,
+  { client: tls, files }: LocalTls,
   client: Client,
 ): Promise<LocalPage> {
   const { supervisor } = nodes;
@@ -147,13 +148,17 @@ export async function openLocalPage(
     whyNotReady: async () => whyNotReady(await askAll(client, supervisor.addresses, ASK_MS)),
     local,
   };
+  const https = files && {
+    credentials: new Credentials(await readPemFiles(files)),
+    needsClientCertificate: false,
+  };
   const listen = (at: number): Promise<HttpServer> =>
-    listenHttp({ host: HOST, port: at }, null, site);
+    listenHttp({ host: HOST, port: at }, https, site);
   const server = await listen(port).catch((error: Error) => {
     if (!isChosen) return listen(0);
     const problem = portProblem(port, error.message);
     throw new CliError(ExitCode.Other, problem, 'choose another one: --http=7200');
   });
-  const url = `http://${formatAddress(server.address)}/#${local.token}`;
+  const url = `${https === null ? 'http' : 'https'}://${formatAddress(server.address)}/#${local.token}`;
   return { url, close: () => server.close() };
 }

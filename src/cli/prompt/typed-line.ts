@@ -19,8 +19,12 @@ const OUTCOMES: ReadonlyMap<number, CommandReply['outcome']> = new Map([
 
 const OF_TRANSACTIONS = /^(multi|exec|discard|watch|unwatch)$/i;
 
-/** Runs a line that was typed in the live page. */
-export async function runTypedLine(client: Client, line: string): Promise<CommandReply> {
+/** Runs a line that was typed in the live page. @param signal ends the command */
+export async function runTypedLine(
+  client: Client,
+  line: string,
+  signal?: AbortSignal,
+): Promise<CommandReply> {
   const words = wordsOf(line);
   const name = utf8Decode(words?.[0] ?? new Uint8Array(0));
   const typed = { words: words?.map(typedWord) ?? [], isWrite: isWrite(words ?? []), strings: [] };
@@ -41,7 +45,7 @@ export async function runTypedLine(client: Client, line: string): Promise<Comman
         'run `dkvs` in a terminal, or send one TRANSACTION here: `help transaction` shows how',
       );
     }
-    const reply = await client.command([name, ...words.slice(1)]);
+    const reply = await client.command([name, ...words.slice(1)], signal && { signal });
     const isExplanation = name.toLowerCase() === 'explain' && 'bytes' in reply;
     const json = isExplanation ? textOf(reply.bytes) : null;
     const text = json ?? utf8Decode(formatAnswer(words, reply, 'human')).trimEnd();

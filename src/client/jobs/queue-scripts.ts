@@ -206,15 +206,23 @@ export const RETRY = new Script(
   AT_MAXMEMORY,
 );
 
+const removal = (guard: string) =>
+  new Script(
+    ['jobs', 'state', 'waiting', 'running', 'failed', 'wake', 'watchers'],
+    `${guard}
+    local count = call('HDEL', jobs, ARGV[1])
+    call('HDEL', state, ARGV[1])
+    for _, key in ipairs({waiting, running, failed}) do call('ZREM', key, ARGV[1]) end
+    ${CLEAN_UP}
+    return count`,
+  );
+
 /** Removes a job in any state. Argument: id. Returns 0 if there is no such job. */
-export const REMOVE = new Script(
-  ['jobs', 'state', 'waiting', 'running', 'failed', 'wake', 'watchers'],
-  `local count = call('HDEL', jobs, ARGV[1])
-  call('HDEL', state, ARGV[1])
-  for _, key in ipairs({waiting, running, failed}) do call('ZREM', key, ARGV[1]) end
-  ${CLEAN_UP}
-  return count`,
-);
+export const REMOVE = removal('');
+
+/** Like `REMOVE`, but only if the job is in this part of the queue. */
+export const removeFrom = (part: 'waiting' | 'running' | 'failed'): typeof REMOVE =>
+  removal(`if not call('ZSCORE', ${part}, ARGV[1]) then return 0 end`);
 
 /** Returns the numbers of waiting, delayed, running and failed jobs. */
 export const COUNT = new Script(

@@ -3,6 +3,9 @@ import type { DataAccess, DataCalls, QueryOf, ReplyOf } from './messages.ts';
 
 const TIMEOUT_MS = 30_000;
 
+/** The database of this page, from its address. Every request, the menu and every dialog use it. */
+export const database: string = new URLSearchParams(location.search).get('database') ?? '0';
+
 /** A request that has failed. The message is for the visitor. */
 export class DataError extends Error {
   /** The HTTP status; 0 if the server didn't answer. */
@@ -24,8 +27,7 @@ async function request<Reply>(
   body: string | null,
   signal?: AbortSignal,
 ): Promise<Reply> {
-  // The page's own address names the database.
-  const response = await fetch(at(`data/${name}${location.search}`), {
+  const response = await fetch(at(`data/${name}?${new URLSearchParams({ database })}`), {
     method: body === null ? 'GET' : 'POST',
     // Even without a token, the header shows the server that the request comes from its own page.
     headers: { [tokenHeader]: location.hash.slice(1) },

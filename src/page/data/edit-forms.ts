@@ -1,4 +1,14 @@
-import type { Bytes, Check, Command, Conflict, Edit, JobEdit, KeyType, Row } from './messages.ts';
+import type {
+  Bytes,
+  Check,
+  Command,
+  Conflict,
+  Edit,
+  JobEdit,
+  JobStage,
+  KeyType,
+  Row,
+} from './messages.ts';
 
 /**
  * What the visitor can change, as forms and the commands that they send. An edit checks that the element
@@ -349,7 +359,7 @@ export const acknowledge = (key: Bytes, group: Bytes, id: string): Form => ({
 });
 
 export const retryJob = (queue: Bytes, id: Bytes): Form => ({
-  ...confirmation('Run this job again?', id, { queue, id, action: 'retry' }),
+  ...confirmation('Run this job again?', id, { queue, id, stage: 'failed', action: 'retry' }),
   verb: 'Retry',
   explain: () => ({
     text: 'Another client has retried or deleted this job meanwhile.',
@@ -357,5 +367,7 @@ export const retryJob = (queue: Bytes, id: Bytes): Form => ({
   }),
 });
 
-export const deleteJob = (queue: Bytes, id: Bytes): Form =>
-  confirmation('Delete this job?', id, { queue, id, action: 'remove' });
+export const deleteJob = (queue: Bytes, id: Bytes, stage: JobStage): Form => ({
+  ...confirmation(`Delete this ${stage} job?`, id, { queue, id, stage, action: 'remove' }),
+  explain: () => ({ text: `This job is no longer ${stage}, so nothing was deleted.`, next: null }),
+});

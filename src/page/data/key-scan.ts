@@ -71,6 +71,11 @@ export class KeyScan {
     return this.ended !== null && this.ended.cursor !== '0';
   }
 
+  /** Whether a scan that has stopped early went in byte order, rather than from the newest key. */
+  get isSorted(): boolean {
+    return this.ended?.cursor.includes('-') === true;
+  }
+
   get keys(): ReadonlySet<Bytes> {
     const { keys } = this.ended ?? this.pass;
     const isKnown = [...this.newest].every((key) => keys.has(key));

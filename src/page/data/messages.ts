@@ -176,6 +176,8 @@ export interface Job {
 export interface JobEdit {
   readonly queue: Bytes;
   readonly id: Bytes;
+  /** Where the visitor has seen the job. Nothing happens if it has moved on. */
+  readonly stage: JobStage;
   readonly action: 'retry' | 'remove';
 }
 

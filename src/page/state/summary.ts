@@ -11,8 +11,18 @@ export interface Summary {
   readonly tone: 'good' | 'reduced' | 'down';
 }
 
+/** Whether no node answers this visitor, although a majority may run, and have a leader. */
+export const isUnknown = ({ nodes }: LiveCluster): boolean =>
+  nodes.every(({ role }) => role === null) &&
+  2 * nodes.filter(({ condition }) => condition === 'unreachable').length > nodes.length;
+
 /** Describes the state of the cluster in plain sentences. */
 export function summaryOf(cluster: LiveCluster): Summary {
+  if (isUnknown(cluster)) {
+    const text =
+      'No node has told this page its state. The nodes may be down, or refuse your login.';
+    return { leader: null, text, tone: 'down' };
+  }
   const summary = workOf(cluster);
   const text = [differencesIn(cluster), ...cluster.nodes.map(problemsText)].join('');
   if (text === '') return summary;

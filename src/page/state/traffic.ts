@@ -3,6 +3,8 @@ import type { Messages } from './messages.ts';
 
 /** The pause between two writes. The logs still show each entry at this rate. */
 const PAUSE_MS = 100;
+/** A command counts as waiting after this time without a reply. */
+const WAITING_MS = 500;
 const WRITES_PER_CHECK = 8;
 const RUN_MS = 10 * 60_000;
 /** A later check doesn't count, because the list may have expired. */
@@ -57,6 +59,11 @@ export class Traffic {
   /** The longest time that a command has waited for its reply, including the pending command. */
   get longestWaitMs(): number {
     return Math.max(this.slowestMs, this.sentAtMs === null ? 0 : this.host.nowMs() - this.sentAtMs);
+  }
+
+  /** Whether the pending command is late. The traffic sends nothing else until it has its reply. */
+  get isWaiting(): boolean {
+    return this.sentAtMs !== null && this.host.nowMs() - this.sentAtMs >= WAITING_MS;
   }
 
   stop(): void {

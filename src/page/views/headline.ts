@@ -1,5 +1,5 @@
 import type { LiveCluster } from '../live-cluster.ts';
-import { summaryOf } from '../state/summary.ts';
+import { isUnknown, summaryOf } from '../state/summary.ts';
 import { byId, setText } from './dom.ts';
 
 /** A screen reader announces the state after it has been the same for this long. */
@@ -11,8 +11,8 @@ let announcing: ReturnType<typeof setTimeout> | undefined;
 /** Says who leads, and whether anything is wrong. */
 export function showHeadline(cluster: LiveCluster): void {
   const { leader, text, tone } = summaryOf(cluster);
-  const title = leader === null ? 'No leader' : ' leads';
-  document.title = `${leader ?? 'No leader'} · DKVS`;
+  const title = leader !== null ? ' leads' : isUnknown(cluster) ? 'No answer' : 'No leader';
+  document.title = `${leader ?? title} · DKVS`;
   byId('headline').dataset['tone'] = tone;
   byId('leader').hidden = leader === null;
   setText(byId('leader'), leader ?? '');

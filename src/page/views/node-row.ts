@@ -88,6 +88,7 @@ export class NodeRow {
 
   private actionButton(action: NodeAction): HTMLButtonElement {
     const made = button(`action ${action}`, actionTexts[action], async () => {
+      if (made.ariaDisabled === 'true') return;
       made.ariaDisabled = 'true';
       await this.act(this.name, action);
       made.ariaDisabled = null;

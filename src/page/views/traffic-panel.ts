@@ -21,6 +21,8 @@ const alone: MessagesHost['alone'] = (task, signal) =>
 const inOrder = async <T>(send: () => Promise<T>): Promise<T> =>
   isSecureContext ? await navigator.locks.request('dkvs-traffic', send) : await send();
 
+export const isTrafficRunning = (): boolean => traffic?.phase === 'writing';
+
 /** Attaches the button that starts and stops test traffic. */
 export function offerTraffic(
   server: Server,
@@ -62,6 +64,7 @@ export function showTraffic(): void {
     doubled: doubled.size,
     refused,
     unknown,
+    ...(traffic.isWaiting && { waiting: 1 }),
     'not checked yet': acknowledged.length - checked,
   };
   showCounts('writes', 'Writes', writes, lost.size + doubled.size, problem);

@@ -28,6 +28,7 @@ import {
   sendJson,
   sendText,
   setCommonHeaders,
+  untilClosed,
 } from './reply.ts';
 import type { LocalCluster, Site } from './site.ts';
 import { slowestCommands } from './slow-commands.ts';
@@ -281,7 +282,9 @@ export class Routes {
     if (path === '/command') {
       return post(async (request, response) => {
         const line = await bodyOf(request);
-        const reply = await this.withClient(request, (client) => local.command(client, line));
+        const reply = await this.withClient(request, (client) =>
+          local.command(client, line, untilClosed(response)),
+        );
         sendJson(response, reply);
       });
     }

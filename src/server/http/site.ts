@@ -47,8 +47,8 @@ export interface LocalCluster {
    * @throws Error with a reason for the visitor
    */
   act(name: string, action: NodeAction): Promise<void>;
-  /** Runs a typed line. */
-  command(client: Client, line: string): Promise<CommandReply>;
+  /** Runs a typed line. @param signal ends the command, so that a pop takes nothing for a closed page */
+  command(client: Client, line: string, signal: AbortSignal): Promise<CommandReply>;
 }
 
 export interface LocalGateway {

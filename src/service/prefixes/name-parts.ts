@@ -67,7 +67,7 @@ function base64End(name: string, from: number): number {
   return isRandom && matchEnd(PLAIN_WORD, name, from) === 0 ? at : 0;
 }
 
-/** Reads the parts of one name after the other. It is reused, because a survey reads millions of names. */
+/** Reads the parts of one name after the other. A survey reuses it for millions of names. */
 export class NameReader {
   private name = '';
   private at = 0;

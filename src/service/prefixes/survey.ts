@@ -126,7 +126,7 @@ export class Survey {
     );
   }
 
-  /** Of very many keys, it reads the newest, the large ones, and a sample. Counting adds what it misses. */
+  /** Of very many keys, it reads the newest, the large ones, and a sample. Counting adds the rest. */
   private *learn(): Steps {
     const { permissions } = this.host;
     for (const database of this.databases) {

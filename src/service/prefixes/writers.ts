@@ -43,8 +43,8 @@ export class Writers {
     this.revision = this.firstRevision = machine.revision;
   }
 
-  /** A command has written a key if it is the first to use it, and the key has the latest revision. So the
-   *  keys that a script or transaction only reads or deletes don't count. */
+  /** A command has written a key if it is the first to use it, and the key has the latest revision.
+   *  So the keys that a script or transaction only reads or deletes don't count. */
   add({ client, keys }: Pick<Sample, 'client' | 'keys'>): void {
     const { counted, machine } = this;
     const { revision } = machine;

@@ -149,6 +149,7 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     await page.click('#toggle-traffic');
     await rises('acknowledged');
     await page.click('#to-data');
+    await page.click('#anyway');
     await shows('#found', 'No keys yet');
   });
 });

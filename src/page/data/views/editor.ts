@@ -1,6 +1,6 @@
 import { button, element } from '../../views/dom.ts';
 import { bytesOfHex, bytesOfText, hexOf, textOf } from '../bytes.ts';
-import { ask, DataError } from '../data-server.ts';
+import { ask, DataError, database } from '../data-server.ts';
 import { CHANGED, type Failure, type Field, type Form } from '../edit-forms.ts';
 import { brokenJson } from '../formats.ts';
 import type { Bytes } from '../messages.ts';
@@ -27,10 +27,13 @@ export function rowActions(
   return element('div', 'row-actions', ...buttons);
 }
 
+/** A value, an element and a member are the same input to the forms of different types. */
+const roleOf = ({ label }: Field): string => (/^(Element|Member)$/.test(label) ? 'Value' : label);
+
 /** An input for any bytes, as text or as hex. */
 class FieldInput {
   readonly element: HTMLElement;
-  private readonly field: Field;
+  readonly field: Field;
   private readonly input: HTMLInputElement | HTMLTextAreaElement;
   private readonly toggle = button('link', '', () => this.switchFormat());
   private isHex = false;
@@ -38,7 +41,7 @@ class FieldInput {
    *  restored. */
   private hasCrLf = false;
 
-  constructor(field: Field) {
+  constructor(field: Field, draft: Bytes = field.value) {
     this.field = field;
     this.input = element(field.kind === 'value' ? 'textarea' : 'input');
     this.input.spellcheck = false;
@@ -48,7 +51,7 @@ class FieldInput {
     const hint = field.hint === undefined ? '' : element('p', 'hint', field.hint);
     const label = element('span', 'label', field.label);
     this.element = element('div', 'field', label, this.input, this.toggle, hint);
-    this.fill(field.value, false);
+    this.fill(draft, false);
   }
 
   /** The bytes that the visitor has entered. @throws Error if the hex is invalid */
@@ -60,6 +63,13 @@ class FieldInput {
       : bytesOfText(this.hasCrLf ? value.replaceAll('\n', '\r\n') : value);
     if (bytes === null) throw new Error(`${this.field.label}: hex needs two digits for each byte.`);
     return bytes;
+  }
+
+  /** What the visitor has entered, even if it is invalid hex; null if the field is unchanged. */
+  get draft(): Bytes | null {
+    const { value } = this.input;
+    const bytes = this.isHex ? (bytesOfHex(value) ?? bytesOfText(value)) : this.bytes;
+    return bytes === this.field.value ? null : bytes;
   }
 
   /** A warning about input that can be stored, but is probably a mistake; null if there is none. */
@@ -98,6 +108,8 @@ export class Editor {
   private readonly more = button('link', 'Another field', () => this.add(this.form.repeated!));
   private form: Form;
   private inputs: FieldInput[] = [];
+  /** The input of the fields that another form has replaced, by `draftName`. */
+  private readonly drafts = new Map<string, Bytes>();
   /** Whether the visitor has seen the warnings about the present input. */
   private isWarned = false;
 
@@ -115,7 +127,18 @@ export class Editor {
       this.submit,
     );
     const title = element('h2', '', form.title);
-    const body = element('form', '', title, subject, choice, this.fields, this.problem, buttons);
+    const place = element('p', 'place', `In database ${database}`);
+    const body = element(
+      'form',
+      '',
+      title,
+      subject,
+      place,
+      choice,
+      this.fields,
+      this.problem,
+      buttons,
+    );
     body.addEventListener('submit', (event) => {
       event.preventDefault();
       if (!this.submit.hidden && !this.warn()) void this.save();
@@ -136,20 +159,36 @@ export class Editor {
     this.fields.querySelector<HTMLElement>('input, textarea')?.focus();
   }
 
-  /** Changes to another form. @param kept how many of the first fields stay as they are */
+  /** Changes to another form, which gets the input so far.
+   *  @param kept how many of the first fields stay as they are */
   use(form: Form, kept: number): void {
     this.form = form;
-    for (const input of this.inputs.splice(kept)) input.element.remove();
+    while (this.inputs.length > kept) {
+      const { draft, element: replaced, field } = this.inputs.pop()!;
+      if (draft === null) this.drafts.delete(this.draftName(field));
+      else this.drafts.set(this.draftName(field), draft);
+      replaced.remove();
+    }
     this.add(form.fields.slice(kept));
+    while (form.repeated?.some((field) => this.drafts.has(this.draftName(field))))
+      this.add(form.repeated);
     this.more.hidden = (form.repeated ?? []).length === 0;
     this.submit.textContent = form.verb;
     this.submit.className = form.verb === 'Delete' ? 'primary danger' : 'primary';
   }
 
   private add(fields: readonly Field[]): void {
-    const inputs = fields.map((field) => new FieldInput(field));
-    this.inputs.push(...inputs);
-    this.fields.append(...inputs.map((input) => input.element));
+    for (const field of fields) {
+      const input = new FieldInput(field, this.drafts.get(this.draftName(field)));
+      this.inputs.push(input);
+      this.fields.append(input.element);
+    }
+  }
+
+  /** Names the next field by its role, and by how many before it have the same. */
+  private draftName(field: Field): string {
+    const before = this.inputs.filter((input) => roleOf(input.field) === roleOf(field));
+    return `${roleOf(field)} ${before.length}`;
   }
 
   /** Shows the warnings about the input, once. @returns whether it has shown any */

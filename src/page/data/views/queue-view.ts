@@ -133,7 +133,7 @@ export class QueueView {
     });
     const time = atMs === 0 ? '–' : formatMoment(new Date(atMs));
     const retry = this.stage === 'failed' ? [retryJob(this.name, id)] : [];
-    const actions = rowActions(this.open, ...retry, deleteJob(this.name, id));
+    const actions = rowActions(this.open, ...retry, deleteJob(this.name, id, this.stage!));
     const content = element('div', '', bytesLine(payload), errorLine(error));
     return tableRow(name, time, String(attempts ?? '?'), content, actions);
   }

@@ -170,12 +170,13 @@ export class TreeView {
   }
 
   private showCount(): void {
-    const { count, isPartial, isScanning, total } = this.scan;
+    const { count, isPartial, isScanning, isSorted, total } = this.scan;
     const isSearch = this.search.value !== '' || this.type.value !== '';
     const found = isSearch ? counted(count, 'match', 'matches') : counted(count, 'key');
     const part =
       isSearch || total === null ? found : `${formatCount(count)} of ${counted(total, 'key')}`;
-    const text = isPartial ? `The newest ${part}` : count > 0 || isSearch ? found : 'No keys yet';
+    const some = isSorted ? `The first ${part}, by name` : `The newest ${part}`;
+    const text = isPartial ? some : count > 0 || isSearch ? found : 'No keys yet';
     setText(byId('found'), isScanning ? `Scanning: ${part} …` : text);
     byId('scan-all').hidden = !isScanning && !isPartial;
     setText(byId('scan-all'), isScanning ? 'Stop' : 'Scan all');

@@ -19,7 +19,7 @@ export const dataLimits = {
   truncatedBytes: 256,
   /** The most groups of a stream, and the most consumers and pending entries of a group. */
   groupsMax: 50,
-  /** The rows of the view of the memory, its longest watch for growth, and how much longer it may take. */
+  /** For the view of the memory: its rows, its longest watch, and how much longer that may take. */
   memoryRows: 30,
   memorySecondsMax: 60,
   memoryMs: 300_000,

@@ -29,6 +29,8 @@ const object =
 
 const command = list(bytes, 2, 256);
 
+const stage = matching(/^(waiting|delayed|running|failed)$/);
+
 const FORMS: Record<keyof DataCalls, Test> = {
   keys: object({
     cursor: matching(/^\d{1,20}(-[0-9a-f]+)?$/),
@@ -47,7 +49,7 @@ const FORMS: Record<keyof DataCalls, Test> = {
   }),
   queue: object({
     name: bytes,
-    stage: matching(/^(waiting|delayed|running|failed)$/),
+    stage,
     from: (from) => Number.isSafeInteger(from) && Number(from) >= 0,
   }),
   memory: object({
@@ -56,7 +58,7 @@ const FORMS: Record<keyof DataCalls, Test> = {
       Number(seconds) >= 0 &&
       Number(seconds) <= dataLimits.memorySecondsMax,
   }),
-  job: object({ queue: bytes, id: bytes, action: matching(/^(retry|remove)$/) }),
+  job: object({ queue: bytes, id: bytes, stage, action: matching(/^(retry|remove)$/) }),
   edit: object({
     checks: list(object({ command, expected: orNull(bytes) }), 0, 8),
     commands: list(command, 1, 8),

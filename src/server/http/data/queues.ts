@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import { type JobState, type QueuePart, queueKey } from '../../../client/jobs/queue-layout.ts';
-import { REMOVE, RETRY } from '../../../client/jobs/queue-scripts.ts';
+import { RETRY, removeFrom } from '../../../client/jobs/queue-scripts.ts';
 import type {
   Bytes,
   Conflict,
@@ -73,9 +73,9 @@ function attemptsIn(state: Bytes | null): Pick<Job, 'attempts' | 'error'> {
  */
 export async function editJob(
   client: Client,
-  { queue, id, action }: JobEdit,
+  { queue, id, stage, action }: JobEdit,
 ): Promise<Conflict | null> {
-  const script = action === 'retry' ? RETRY : REMOVE;
+  const script = action === 'retry' ? RETRY : removeFrom(stage === 'delayed' ? 'waiting' : stage);
   const [name, ...words] = script.command((part) => queueKey(queue, part), [id]).map(String);
   const count = plainOf(await client.command([name!, ...argumentsOf(words)]));
   return count === '0' ? { check: 0, found: null } : null;
