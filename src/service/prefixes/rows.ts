@@ -54,7 +54,7 @@ class Candidate {
   measures: Measures = [];
   /** The keys here and below that aren't in a row further down. */
   readonly rest = new Series();
-  /** Whether several keys share a plain word here or below. */
+  /** Whether many of the keys share a plain word here or below. */
   hasWord = false;
   mayBeRow = true;
   isRow = false;
@@ -106,7 +106,9 @@ export function* chooseRows(
     const { branch, children, measures, own, parent, whole } = candidate;
     if (own !== undefined) whole.add(own.series);
     const isWord = whole.at(last).keys > 1 && isPlainWord(branch.part);
-    candidate.hasWord = isWord || children.some(({ hasWord }) => hasWord);
+    candidate.hasWord =
+      isWord ||
+      children.some((child) => child.hasWord && shareOf(child.measures, measures) >= STRAY_SHARE);
     parent?.whole.add(whole);
     if (parent !== null) parent.measures = sumOf(parent.measures, measures);
   });
@@ -170,7 +172,7 @@ function rowOf(candidate: Candidate): Row {
   const { database, merged, rest } = candidate;
   // The pattern is as long as all keys of the row allow.
   let end = candidate;
-  while (end.own === undefined) {
+  while (end.own?.series.isEmpty ?? true) {
     const below = end.children.filter((child) => !child.isRow && !child.rest.isEmpty);
     if (below.length !== 1) break;
     end = below[0]!;

@@ -89,15 +89,21 @@ export class Survey {
     const writers = new Writers(host.machine, host.programOf, (database, key) =>
       this.maySee(database, key) ? tree.branchOf(database, key) : null,
     );
-    if (durationMs > 0) host.watchWrites(writers);
+    if (durationMs > 0) {
+      // Filling the memos is slow. The counts that are compared must take equally long, or the time
+      // between them would differ from key to key.
+      yield* this.count(0, 'remember');
+      for (const { series } of this.numbered) series.clear();
+      host.watchWrites(writers);
+    }
     const firstMs = host.now();
     let [last, lastMs] = [0, firstMs];
-    yield* this.count(0, durationMs > 0);
+    yield* this.count(0, 'recall');
     while (durationMs > 0 && last < COUNTS - 1 && !this.isHurried) {
       yield lastMs + durationMs / (COUNTS - 1);
       if (this.isHurried) break;
       lastMs = host.now();
-      yield* this.count(++last, true);
+      yield* this.count(++last, 'recall');
     }
     const hasGrowth = last === COUNTS - 1;
     const chosen = yield* chooseRows(tree.databases, this.tallies, last, rowsMax);
@@ -145,7 +151,7 @@ export class Survey {
     }
   }
 
-  private *count(count: number, isRepeated: boolean): Steps {
+  private *count(count: number, use: 'remember' | 'recall'): Steps {
     const { memos, numbered } = this;
     for (const tally of this.tallies.values()) tally.largestKey = null;
     for (const database of this.databases) {
@@ -154,12 +160,12 @@ export class Survey {
       memo.rewind();
       yield* this.readKeys(database, (item) => {
         const { serial } = item;
-        let [number, cost] = [count === 0 ? -1 : memo.find(serial), 1];
+        let [number, cost] = [use === 'recall' ? memo.find(serial) : -1, 1];
         if (number < 0) {
           const { key } = item;
           number = this.maySee(database, key) ? this.tallyOf(database, key).number : HIDDEN;
           cost = this.costOf(key);
-          if (count === 0 && isRepeated) memo.add(serial, number);
+          if (use === 'remember') memo.add(serial, number);
         }
         if (number !== HIDDEN) addKey(numbered[number]!, count, item);
         return cost;

@@ -86,6 +86,14 @@ describe('the patterns of a survey', () => {
     ]);
   });
 
+  it('take no word that a few random ids share for a pattern', () => {
+    const { sha } = newIds();
+    const keys = new Surveyed()
+      .fill(600, () => `cache_${sha()}`)
+      .fill(40, (i) => `cache_${sha()}_${i < 2 ? 'word' : i}`);
+    assert.deepEqual(keys.patterns(), ['cache_* 640']);
+  });
+
   it('keep a large tenant apart from many small ones', () => {
     const { word } = newIds();
     const tenants = Array.from({ length: 60 }, word);
