@@ -301,7 +301,11 @@ export class Replica {
           this.state.driver?.raft.receiving(clock.now(), partial);
           this.answerPeer();
         },
-        onBusy: (peer) => this.state.driver?.heardBusy(peer),
+        onBusy: (peer) => {
+          this.peers.excuseSilence(peer);
+          this.state.driver?.heardBusy(peer);
+          this.answerPeer();
+        },
         onConnected: (peer, incarnation, featureLevel) => {
           operatorLog.peerConnected(peer);
           this.view.stats.peerRefusals.delete(peer);

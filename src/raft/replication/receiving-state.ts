@@ -24,6 +24,11 @@ export class ReceivingState {
     return true;
   }
 
+  /** Whether bytes keep arriving, so that the leader gets reports of them. */
+  isReporting(nowMs: number): boolean {
+    return nowMs < this.reportedMs + 4 * REPORT_EVERY_MAX_MS;
+  }
+
   /** A snapshot has arrived up to this offset. @returns whether no earlier attempt got as far */
   advanceSnapshotMark(offset: number): boolean {
     if (offset <= this.snapshotMark) return false;

@@ -40,7 +40,11 @@ export function handlePartialMessage(
  * that it lives. That sign names no term, so it only postpones an election, and makes no node follow.
  */
 export function handleBusyLeader(state: RaftState, nowMs: number, peer: NodeId): void {
-  if (state.asFollower?.leaderId === peer) state.electionTimer.leaderHeard(nowMs);
+  if (state.asFollower?.leaderId !== peer) return;
+  state.electionTimer.leaderHeard(nowMs);
+  if (state.receiving.isReporting(nowMs)) return;
+  // Without an answer, the leader would find its followers silent when it reads again.
+  for (const message of stillFollowing(state)) state.outbox.send(message);
 }
 
 /** Handles a follower's report. step.ts has checked the term. */

@@ -159,6 +159,10 @@ export class PeerAcceptor implements StreamHandlers {
     this.stream.flush();
   }
 
+  excuseSilence(): void {
+    if (this.state === 'open') this.silentTicks = 0;
+  }
+
   /** Sends a frame of a yield to the dialer. */
   sendBack(frame: Uint8Array): void {
     if (this.state === 'open') this.write(frame);

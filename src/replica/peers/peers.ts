@@ -173,6 +173,12 @@ export class Peers {
     }
   }
 
+  /** Keeps the connection of a busy peer open. Its messages may be stuck after a long one. If the
+   *  connection has failed, the peer itself replaces it. */
+  excuseSilence(peer: NodeId): void {
+    this.handshakes.get(peer)?.excuseSilence();
+  }
+
   /** Sends a `Busy` frame. @param to null: to all peers */
   sendBusy(to: NodeId | null): void {
     for (const [peer, acceptor] of this.handshakes)

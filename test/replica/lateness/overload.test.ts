@@ -163,9 +163,9 @@ describe('L25: a backlog hides no failure', { skip: slow }, () => {
 });
 
 describe('E2: a slow command causes no election', () => {
-  /** Blocks the leader for 2 s, while its links carry a long entry. */
+  /** Blocks the leader for 4 s, while its links carry a long entry. */
   function blockDuringUpload(onBegin: (commands: SlowCommands, leader: Node) => void = () => {}) {
-    const world = new DistantWorld(link(1, 5));
+    const world = new DistantWorld(link(80, 5));
     const commands = new SlowCommands(world);
     const leader = world.leader!;
     const writer = world.client(leader);
@@ -173,7 +173,7 @@ describe('E2: a slow command causes no election', () => {
     writer.send('SET', 'long', VALUE);
     world.run(100);
     commands.onBegin = () => onBegin(commands, leader);
-    reader.send('READS', 'stale', 'GET', slowKey(2000, 'read'));
+    reader.send('READS', 'stale', 'GET', slowKey(4000, 'read'));
     return { commands, leader, world, writer };
   }
 
@@ -181,6 +181,8 @@ describe('E2: a slow command causes no election', () => {
     const { commands, world, writer } = blockDuringUpload();
     assert.deepEqual(world.repliesOf(writer), ['+OK']);
     assert.equal(commands.stalledWrites, 2);
+    const lines = world.nodes.flatMap(({ logs }) => logs.map(({ message }) => message));
+    assert.doesNotMatch(lines.join('\n'), /Closed the connection/);
     assert.deepEqual(world.roleChanges, []);
   });
 
@@ -188,7 +190,8 @@ describe('E2: a slow command causes no election', () => {
     let isReplaced = false;
     const { leader, world } = blockDuringUpload((commands, busy) => {
       world.scheduler.after(1000, () => commands.freeze(busy));
-      world.scheduler.after(1000 + electionTimeoutMaxMs + 50, () => {
+      // The last sign of life and the election take two and a half round trips.
+      world.scheduler.after(1000 + electionTimeoutMaxMs + 250, () => {
         isReplaced = world.leader !== leader;
       });
     });
