@@ -1,3 +1,4 @@
+import { bytesText } from '../base/texts.ts';
 import { timeText } from './cluster-time.ts';
 import { lateCommitsText } from './late-commits.ts';
 import type {
@@ -96,6 +97,13 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
       memory?.growthBytes === 0 && [
         `The memory of ${name} is full: ${dataUsage(memory)}. Commands that add data can fail with OOM.`,
         'Delete keys, or give the node more memory.',
+      ],
+  ),
+  'maxmemory-reached': error(
+    (status) =>
+      isAboveMaxmemory(status) && [
+        `The data of ${status.name} exceeds maxmemory (${bytesText(status.dataBytesMax!)}). Commands that add data fail with OOM.`,
+        'Delete keys, or raise the limit with "dkvs config set maxmemory".',
       ],
   ),
   'disk-stalled': withEvent(

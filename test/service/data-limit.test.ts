@@ -21,6 +21,7 @@ test('above maxmemory, all nodes refuse the same commands, and INFO and STATUS s
   assert.equal(client.ask('GET', 'a'), '$1');
   assert.match(client.ask('INFO', 'memory'), /used_memory_dataset:66\r\nmaxmemory:10\r\n/);
   assert.match(client.ask('STATUS'), /"dataBytes":66,.*"dataBytesMax":10,/);
+  assert.match(client.ask('STATUS'), /"code":"maxmemory-reached","severity":"error"/);
   assert.match(client.ask('INFO', 'memory'), /memory_refuses_writes:1/);
   client.ask('MULTI');
   assert.equal(client.ask('SET', 'b', '1'), '+QUEUED');
@@ -31,6 +32,7 @@ test('above maxmemory, all nodes refuse the same commands, and INFO and STATUS s
     assert.equal(replica!.view.stateHash, leader.replica!.view.stateHash);
   }
   assert.equal(client.ask('DEL', 'a'), ':1');
+  assert.doesNotMatch(client.ask('STATUS'), /maxmemory-reached/);
   assert.match(client.ask('INFO', 'memory'), /memory_refuses_writes:0/);
   assert.equal(client.ask('SET', 'b', '1'), '+OK');
 });

@@ -42,6 +42,7 @@ export const command: CliCommand = {
   description: [
     'LAG is the number of committed log entries that a member has yet to apply.',
     'A second table lists the gateways. NODES is the number of members that see each one.',
+    "The last table shows how much each account of a member's memory uses, and its size.",
     'The exit code is 5 if no reachable member leads or forwards commands to a leader.',
     '--json prints one object per member and line. Unknown values are null. The fields are:',
     '  name, address, version, term, leader, phase, storage, commitIndex, lastApplied, lastIndex',
@@ -60,6 +61,7 @@ export const command: CliCommand = {
     '  prefersLeader    true if it runs with --prefer-leader',
     '  dataBytes        the size of the data',
     '  dataBytesMax     the limit of that size (dkvs config set maxmemory)',
+    '  memory           the accounts of its memory, as in STATUS',
     '  diskCheckedAtMs  when it last verified all of its files, in ms since 1970',
     '  time             on the leader: condition ("ok", "unsettled" or "ahead"), nowMs and clocks',
     '  gateways         those connected to it: a list of id, host, ip, listen, version and clients',
