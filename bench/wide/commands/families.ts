@@ -30,6 +30,6 @@ export const UNTIMED: Readonly<Record<string, readonly string[]>> = {
   'it changes the members; see the benchmarks `size` and `failover`': [
     ...['member|add', 'member|check', 'member|move', 'member|remove', 'transfer'],
   ],
-  'it lasts as long as its argument says': ['top'],
+  'it lasts as long as its argument says': ['prefixes', 'top'],
   'Redis answers it with an error here': ['script|kill', 'acl|save'],
 };

@@ -52,6 +52,6 @@ export const toolCases: readonly ToolCase[] = [
 export const UNTIMED_TOOLS: Readonly<Record<string, readonly string[]>> = {
   'it starts nodes as `serve` does': ['cluster', 'demo', 'join', 'recover'],
   "the gateway's cases measure it": ['gateway'],
-  'it mostly waits': ['monitor', 'top', 'transfer'],
+  'it mostly waits': ['monitor', 'prefixes', 'top', 'transfer'],
   'Redis has nothing like it': ['certificates', 'completion', 'sim'],
 };

@@ -20,8 +20,8 @@ const WAITING_CHECKS_MAX = 20;
 
 /**
  * The ledger of a gateway. It learns the length of a transfer only at its end. So while memory is scarce,
- * only *favoured* clients may have long buffers grow. Each of them has room for the longest value, and the
- * first for any length.
+ * only *favoured* clients may have long buffers grow. Each of them has room for the longest value, and
+ * the first for any length.
  */
 export class GatewayLedger extends Ledger<BufferUser> {
   readonly messages: SharedMessages<BufferUser> = new SharedMessages();

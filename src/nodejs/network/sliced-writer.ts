@@ -4,9 +4,9 @@ import { Queue } from '../../base/queue.ts';
 export const SLICE_BYTES: number = 64 * 1024;
 
 /**
- * Writes to a TLS socket in slices. Node.js encrypts each write into one buffer, which the connection keeps
- * until it closes. Without slices, every client that has once read a long value would keep that much
- * memory, outside any account.
+ * Writes to a TLS socket in slices. Node.js encrypts each write into one buffer, which the connection
+ * keeps until it closes. Without slices, every client that has once read a long value would keep that
+ * much memory, outside any account.
  */
 export class SlicedWriter {
   /** The length of the pieces that aren't completely sent. */

@@ -115,6 +115,7 @@ export interface SocketControl {
   readonly unparsedBytes: number;
   /** Charges the connection's memory against the limits for all clients. May disconnect the client. */
   account(): void;
+  /** Whether the ledger lets the client have these further objects. */
   hasRoomFor(bytes: number): boolean;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;

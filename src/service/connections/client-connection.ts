@@ -169,8 +169,12 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     return followsMoved ? 'cluster' : profile.unserved;
   }
 
+  /** See `Holder`. */
   get progress(): number | null {
-    return this.socket.progress;
+    const { activity, output, socket } = this;
+    if (socket.isClosed || output.awaitsTurn) return null;
+    if (output.unsentBytes > 0) return output.progress;
+    return socket.isUploading ? -activity.inputBytes : null;
   }
 
   // Subscriptions, waiting commands and fences know a client only by these methods.

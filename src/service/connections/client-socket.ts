@@ -299,15 +299,11 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return true;
   }
 
-  /** See `Holder`. */
-  get progress(): number | null {
-    const { activity, output } = this.connection;
-    if (this.isClosed || output.awaitsTurn) return null;
-    if (output.unsentBytes > 0) return output.progress;
-    return this.uploadSinceMs !== null && !this.input.isPaused ? -activity.inputBytes : null;
+  /** Whether the node waits for the rest of a command. */
+  get isUploading(): boolean {
+    return this.uploadSinceMs !== null && !this.input.isPaused;
   }
 
-  /** Whether the ledger lets the client have these further objects. */
   hasRoomFor(bytes: number): boolean {
     return this.node.clients.ledger.hasRoomFor(this.connection, bytes);
   }
@@ -325,10 +321,6 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   get isWaiting(): boolean {
     return this.isBlocked && this.awaited?.isFirstTry !== true;
-  }
-
-  get isWaitingForKeys(): boolean {
-    return this.awaited?.isBlocking === true;
   }
 
   /** Whether the client waits for a reply, or for the node to read on. */

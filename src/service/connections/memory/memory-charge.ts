@@ -34,7 +34,7 @@ export class MemoryCharge {
     const used = input.heldBytes + waitingBytes + requester.postponedBytes + output.ownBytes;
     const buffers = isStranger ? used : entered(used);
     const { heapBytes } = dispatcher;
-    const blockedBytes = heapBytes > 0 && socket.isWaitingForKeys ? heapBytes : 0;
+    const blockedBytes = socket.deferred?.isBlocking === true ? heapBytes : 0;
     const objects = entered(transaction.heldBytes + subscribed.heldBytes + blockedBytes);
     const args = entered(input.heapBytes + heapBytes - blockedBytes + output.heapBytes);
     const { last } = this;

@@ -1,7 +1,22 @@
+import type { Holder, Ledger } from '../../../ledger/ledger.ts';
 import { CROWDED_SHARE, TRANSFER_BYTES } from '../../../ledger/rules.ts';
+import type { Address } from '../../../platform/network.ts';
 import type { NodeOptions } from '../../options.ts';
-import type { ClientConnection } from '../client-connection.ts';
-import type { NodeLedger } from './node-ledger.ts';
+
+interface Connection extends Holder {
+  readonly id: number;
+  readonly remote: Address;
+  /** Null until the client has logged in. */
+  readonly permissions: object | null;
+  readonly socket: {
+    readonly isOutputFull: boolean;
+    readonly unparsedBytes: number;
+    resume(): void;
+  };
+  shed(): void;
+}
+
+type Memory = Pick<Ledger<Connection>, 'bytesMax' | 'checkLater' | 'idleMsOf' | 'usedBytes'>;
 
 /** The share of `clientsBytesMax` that the backlog of one client may take. */
 const BACKLOG_SHARE = 1 / 4;
@@ -20,13 +35,13 @@ const BACKLOG_SHARE = 1 / 4;
  */
 export class ReadAhead {
   private readonly options: NodeOptions;
-  private readonly ledger: NodeLedger;
+  private readonly ledger: Memory;
   /** The length that each backlog may have after its next read. */
-  private readonly reserved = new Map<ClientConnection, number>();
+  private readonly reserved = new Map<Connection, number>();
   reservedBytes = 0;
-  private readonly stalled = new Set<ClientConnection>();
+  private readonly stalled = new Set<Connection>();
 
-  constructor(options: NodeOptions, ledger: NodeLedger) {
+  constructor(options: NodeOptions, ledger: Memory) {
     this.options = options;
     this.ledger = ledger;
   }
@@ -39,7 +54,7 @@ export class ReadAhead {
 
   /** Reserves memory for one more read into a backlog of this length.
    *  @returns false if the connection must stop reading. It is resumed when it may ask again. */
-  reserve(connection: ClientConnection, bytes: number): boolean {
+  reserve(connection: Connection, bytes: number): boolean {
     if (bytes < this.bytesMax && this.hasRoomFor(connection)) {
       this.reservedBytes += bytes + TRANSFER_BYTES - this.reservedBy(connection);
       this.reserved.set(connection, bytes + TRANSFER_BYTES);
@@ -52,17 +67,17 @@ export class ReadAhead {
   }
 
   /** Called when the connection has no backlog any more. */
-  release(connection: ClientConnection): void {
+  release(connection: Connection): void {
     this.reservedBytes -= this.reservedBy(connection);
     this.reserved.delete(connection);
     this.stalled.delete(connection);
   }
 
-  private reservedBy(connection: ClientConnection): number {
+  private reservedBy(connection: Connection): number {
     return this.reserved.get(connection) ?? 0;
   }
 
-  private hasRoomFor(connection: ClientConnection): boolean {
+  private hasRoomFor(connection: Connection): boolean {
     return (
       connection.permissions !== null &&
       this.reservedBytes - this.reservedBy(connection) <= this.bytesMax + TRANSFER_BYTES &&
@@ -82,7 +97,7 @@ export class ReadAhead {
     }
   }
 
-  private disconnect(connection: ClientConnection): void {
+  private disconnect(connection: Connection): void {
     const { id, remote } = connection;
     const { unparsedBytes } = connection.socket;
     const { limits, log } = this.options;

@@ -1,15 +1,20 @@
 import { Line } from '../../../ledger/line.ts';
 import { STUCK_MS } from '../../../ledger/rules.ts';
-import type { ClientConnection } from '../client-connection.ts';
+
+interface Connection {
+  readonly dispatcher: { readonly heapBytes: number };
+  readonly socket: { readonly source: unknown };
+  readonly transaction: { readonly isQueueing: boolean };
+}
 
 /** Lets one long transaction grow at a time, so that many at once needn't fail for lack of memory. A turn
  *  lasts until the transaction has its result, or for `STUCK_MS`. */
 export class TransactionTurns {
-  private readonly line = new Line<ClientConnection>();
-  private turn: { client: ClientConnection; untilMs: number } | null = null;
+  private readonly line = new Line<Connection>();
+  private turn: { client: Connection; untilMs: number } | null = null;
 
   /** @returns whether it is the client's turn. If not, it must ask again, or `leave`. */
-  ask(client: ClientConnection, nowMs: number): boolean {
+  ask(client: Connection, nowMs: number): boolean {
     const { line, turn } = this;
     const isTaken =
       turn !== null &&
@@ -22,7 +27,7 @@ export class TransactionTurns {
     return true;
   }
 
-  leave(client: ClientConnection): void {
+  leave(client: Connection): void {
     if (this.turn?.client === client) this.turn = null;
     this.line.leave(client);
   }

@@ -1,6 +1,14 @@
 import type { Limits } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../platform/clock.ts';
-import type { ClientConnection } from '../client-connection.ts';
+
+interface Connection {
+  readonly activity: { readonly inputBytes: number };
+  readonly output: { readonly awaitsTurn: boolean; readonly unsentBytes: number };
+  /** Null until the client has logged in. */
+  readonly permissions: object | null;
+  readonly socket: { readonly awaitsReplies: boolean };
+  shed(): void;
+}
 
 /** A connection that this node has ended, and that the client has not closed yet. */
 interface Ending {
@@ -21,8 +29,8 @@ export class Lingering {
   private readonly limits: Limits;
   private readonly clock: Clock;
   /** When the time for the first command began, oldest first. */
-  private readonly strangers = new Map<ClientConnection, number>();
-  private readonly endings = new Map<ClientConnection, Ending>();
+  private readonly strangers = new Map<Connection, number>();
+  private readonly endings = new Map<Connection, Ending>();
   private timer: Timer | null = null;
 
   constructor(limits: Limits, clock: Clock) {
@@ -35,18 +43,18 @@ export class Lingering {
     return Math.max(0, this.limits.clientRefusalsMax - this.endings.size);
   }
 
-  entered(connection: ClientConnection): void {
+  entered(connection: Connection): void {
     this.strangers.set(connection, this.clock.now());
     this.lookLater();
   }
 
   /** Called when the connection has sent its first command. */
-  spoke(connection: ClientConnection): void {
+  spoke(connection: Connection): void {
     this.strangers.delete(connection);
   }
 
   /** Called when this node has ended the connection, or only waits for the client to read. */
-  ended(connection: ClientConnection): void {
+  ended(connection: Connection): void {
     this.endings.set(connection, {
       seenMs: this.clock.now(),
       unsentBytes: connection.output.unsentBytes,
@@ -54,7 +62,7 @@ export class Lingering {
     this.lookLater();
   }
 
-  left(connection: ClientConnection): void {
+  left(connection: Connection): void {
     this.strangers.delete(connection);
     this.endings.delete(connection);
   }
