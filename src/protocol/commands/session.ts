@@ -142,7 +142,8 @@ export const sessionCommands = defineConnectionCommands([
     ...session,
     name: 'client|no-evict',
     flags: admin,
-    summary: 'Accepted and shown by CLIENT LIST. DKVS never evicts clients.',
+    summary:
+      'Accepted and shown by CLIENT LIST. It has no effect on which clients are disconnected when memory is full.',
     syntax: 'CLIENT NO-EVICT <ON | OFF>',
   },
   {

@@ -26,7 +26,9 @@ export function clientLine(
   const seconds = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
   const atGateway = services.gateways.buffersOf(client);
   const inBytes = client.socket.unparsedBytes + atGateway.inputBytes;
-  const outBytes = client.output.unsentBytes + atGateway.outputBytes;
+  // As in Redis, the replies that haven't been offered to the socket yet count separately.
+  const newBytes = client.output.writer.length;
+  const outBytes = client.output.unsentBytes - newBytes + atGateway.outputBytes;
   const allBytes = inBytes + pendingBytes + transaction.heldBytes + subscribed.heldBytes + outBytes;
   const address = caller ? addressShownTo(caller, client) : formatAddress(addressOf(client));
   return (
@@ -38,7 +40,7 @@ export function clientLine(
     `ssub=${subscribed.count('shard')} ` +
     `multi=${queued} watch=${transaction.guards.size} ` +
     `qbuf=${inBytes} qbuf-free=0 argv-mem=${pendingBytes} multi-mem=${transaction.queuedBytes} ` +
-    `rbs=0 rbp=0 obl=0 oll=${Math.ceil(outBytes / BLOCK_BYTES)} omem=${outBytes} tot-mem=${allBytes} ` +
+    `rbs=0 rbp=0 obl=${newBytes} oll=${Math.ceil(outBytes / BLOCK_BYTES)} omem=${outBytes} tot-mem=${allBytes} ` +
     `events=${outBytes > 0 ? 'rw' : 'r'} ` +
     `cmd=${activity.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${settings.tracking ? 0 : -1} ` +
     `resp=${client.protocol} ` +

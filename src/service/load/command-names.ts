@@ -13,8 +13,9 @@ import { UNKNOWN_COMMAND } from '../../protocol/top.ts';
 type Args = readonly Uint8Array[];
 
 const NAME_BYTES_MAX = 32;
-/** What an unknown command must look like to be named. Other words may be values or passwords. */
-const LIKE_COMMAND = /^(?:[a-z][a-z._-]{0,23}|[A-Z][A-Z._-]{0,23})$/;
+/** Of the commands that Redis itself lacks, only those of its usual modules are named. Other words may be
+ *  values or passwords. */
+const OF_MODULE = /^(?:bf|cf|cl|cms|ft|graph|json|tdigest|topk|ts)\.[a-z_]{1,20}$/;
 /** No valid request has more wrappers. */
 const WRAPPERS_MAX = 4;
 
@@ -25,10 +26,9 @@ const isKnown = (name: string): boolean => knownCommands.has(name) || redisNames
 
 /** As in the table of commands, such as `client|list`. */
 export function nameOf(args: Args): string {
-  const word = textOf(args[0]);
-  const name = word.toLowerCase();
+  const name = textOf(args[0]).toLowerCase();
   if (name.includes('|')) return UNKNOWN_COMMAND;
-  if (!isKnown(name)) return LIKE_COMMAND.test(word) ? name : UNKNOWN_COMMAND;
+  if (!isKnown(name)) return OF_MODULE.test(name) ? name : UNKNOWN_COMMAND;
   const full = `${name}|${textOf(args[1]).toLowerCase()}`;
   return isKnown(full) ? full : name;
 }
