@@ -137,7 +137,7 @@ export class Client {
     const seeds = options.nodes.map(addressOf);
     this.nodes = new Nodes(this.transport, this.attemptMs, seeds, this.sessions);
     this.calls = new Calls(this.transport, this.nodes, this.attemptMs);
-    this.order = new KeyOrder(transport.clock, this.calls, this.sessions);
+    this.order = new KeyOrder(transport.clock, this.calls);
     const lines = new WaitingLines(this.transport, this.nodes);
     this.blocking = new BlockingCalls(transport.clock, this.calls, lines, this.sessions);
   }
@@ -282,11 +282,6 @@ export class Client {
 
   get isClosed(): boolean {
     return this.closed;
-  }
-
-  /** Whether the next write goes into a session. @internal */
-  get hasSession(): boolean {
-    return this.sessions?.isOpen === true;
   }
 
   /** Whether a command with priority could overtake a write, or a call on any key. @internal */

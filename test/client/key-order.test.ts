@@ -203,28 +203,6 @@ describe('commands of one client on one key', () => {
 });
 
 describe('reads and writes of one key by turns', () => {
-  for (const reads of ['index', 'log', undefined] as const) {
-    test(`take less time for 200 pairs than for 10 single writes, at level ${reads}`, {
-      skip: slow,
-    }, () => {
-      const { world, client } = start(8, { ...LIBRARY, reads });
-      const startMs = world.scheduler.nowMs;
-      for (let i = 0; i < 10; i++) client.ask('SET', 'n', '0');
-      const serialMs = world.scheduler.nowMs - startMs;
-      const calls = Array.from({ length: 200 }, () => {
-        const read = client.call('GET', 'n');
-        client.call('INCR', 'n');
-        return read;
-      });
-      client.finish();
-      assert.deepEqual(
-        texts(calls),
-        calls.map((_, i) => `$${i}`),
-      );
-      assert.ok(world.scheduler.nowMs - startMs < 2 * serialMs);
-    });
-  }
-
   test('keep their order and their session while the value outgrows the session', {
     skip: slow,
   }, () => {
@@ -334,32 +312,26 @@ describe('a command that has to be retried', () => {
     assert.deepEqual(received(), ['2 SET k 1', 'GET k', '3 SET k 1', 'GET k']);
   });
 
-  const BY_TURNS = ['GET k', 'SET k 1', 'GET k', 'SET k 2', 'GET k'];
+  /** The first pair has a short reply, which says nothing about the second. */
+  const BY_TURNS = ['GET k', 'SET k 1', 'GET k', 'DEL k'];
 
-  test('gets the stored reply if it is a read that a write has followed', async () => {
-    const { received, run } = await scripted((words) => (words === 'SET k 1' ? reset : '+OK\r\n'));
-    assert.deepEqual(await run(...BY_TURNS), ['ok', 'ok', 'ok', 'ok', 'ok']);
-    const sent = ['GET k', '2 SET k 1', '3 GET k', '4 SET k 2', 'GET k'];
-    assert.deepEqual(received(), [...sent, 'ONCE OPEN', '2', '3', '4', 'GET k']);
-  });
-
-  test('fails rather than see a later write, if the session has dropped its reply', async () => {
-    const { received, run } = await scripted((words, sequence) => {
-      if (words === 'SET k 1') return reset;
-      return words === '' && sequence === 3 ? '-REPLYTOOLONG it was too long\r\n' : '+OK\r\n';
+  for (const [mishap, reply] of [
+    ['is refused', '-TRYAGAIN the rest of the log is kept for deletes\r\n'],
+    ['loses a reply that no session would store', reset],
+  ] as const) {
+    test(`holds back the next write if it is a read that ${mishap}`, async () => {
+      let reads = 0;
+      const { received, run } = await scripted((words, sequence) => {
+        if (words === 'GET k' && ++reads === 2) return reply;
+        return words === '' && sequence === 3 ? '-REPLYTOOLONG it was too long\r\n' : '+OK\r\n';
+      });
+      assert.deepEqual(await run(...BY_TURNS), ['ok', 'ok', 'ok', 'ok']);
+      assert.deepEqual(
+        received().filter((words) => words.includes(' k')),
+        ['GET k', '2 SET k 1', 'GET k', 'GET k', '3 DEL k'],
+      );
     });
-    const [, , read, write] = await run(...BY_TURNS.slice(0, 4));
-    assert.ok(read instanceof UnavailableError, String(read));
-    assert.deepEqual([write, received().at(-1)], ['ok', '4']);
-  });
-
-  test('is a plain read again if the log refuses it', async () => {
-    const { received, run } = await scripted((_, sequence) =>
-      sequence === 3 || sequence === 4 ? '-TRYAGAIN log is full\r\n' : '+OK\r\n',
-    );
-    assert.deepEqual(await run(...BY_TURNS.slice(0, 4)), ['ok', 'ok', 'ok', 'ok']);
-    assert.deepEqual(received().slice(2), ['3 GET k', '4 SET k 2', 'GET k', '5 SET k 2']);
-  });
+  }
 
   test('lets those that wait for it end by their deadline, their signal, or with the client', async () => {
     const { client, cluster, received } = await scripted(() => silence);

@@ -15,13 +15,13 @@ import { isDotCommand, isLeaving, runDotCommand } from './dot-commands.ts';
 import type { Session } from './session.ts';
 
 /*
- * Ordinary commands go out in *waves*: the lines that have arrived are sent together (pipeline.ts), and
- * the next wave waits until their replies are written. Every other line runs alone. The first wave has
- * one line. Waves grow while their replies are short, so a slow reader can't fill the memory.
+ * Consecutive reads go out in *waves*: they are sent together (pipeline.ts), and the next wave waits
+ * until their replies are written. Every other line runs alone, so each line can be retried in its
+ * place. The first wave has one line.
  */
 
-const WAVE_LINES_MAX = 512;
-const WAVE_GROWTH = 4;
+/** Any read can have a long reply, whatever came before, so only this limit bounds the memory. */
+const WAVE_LINES_MAX = 8;
 /** The next wave is sized for replies of this length together. */
 const WAVE_OUTPUT_BYTES = 512 * 1024;
 
@@ -175,8 +175,7 @@ class Batch {
       if (code === ExitCode.Unavailable || code === ExitCode.Unknown) isServed = false;
     }
     const fitting = Math.ceil((wave.length * WAVE_OUTPUT_BYTES) / bytes);
-    const grown = Math.max(this.waveLinesMax, WAVE_GROWTH * wave.length);
-    this.waveLinesMax = isServed ? Math.min(fitting, grown, WAVE_LINES_MAX) : 1;
+    this.waveLinesMax = isServed ? Math.min(fitting, WAVE_LINES_MAX) : 1;
     await this.flush();
   }
 

@@ -4,9 +4,12 @@ import type { Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 
 /**
- * Sends commands without waiting for earlier replies, and treats them as if each had waited. All take
- * effect in the order of their calls, whatever their keys. A command's timeout begins when the earlier
- * ones have ended, so an outage fails one command per timeout, and not all that are in flight.
+ * Sends reads without waiting for earlier replies, and treats them as if each had waited. All run in the
+ * order of their calls, whatever their keys. A read's timeout begins when the earlier ones have ended, so
+ * an outage fails one per timeout, and not all that are in flight.
+ *
+ * It is not for writes. A node may refuse one command and apply the next, and then the first can't be
+ * retried in its place.
  */
 export class Pipeline {
   private readonly client: Client;

@@ -87,22 +87,15 @@ export class Session {
     this.transaction = new TypedTransaction();
   }
 
-  /**
-   * Whether a command may run before the earlier ones have ended, and the next one before it has. That
-   * needs a session, without which a lost connection would leave all their outcomes unknown.
-   */
+  /** Whether a command may run together with the others for which this is true. */
   mayPipeline(words: readonly Uint8Array[]): boolean {
-    if (this.isTimed || this.reads === 'stale' || !this.client.hasSession) return false;
-    const name = utf8Decode(words[0]!).toLowerCase();
-    // No line may follow a MULTI that fails.
-    if (name === 'multi') return words.length === 1 && !this.isInTransaction;
-    return name === 'exec' || this.isOrdinary(name, words);
+    if (this.isTimed || this.reads === 'stale') return false;
+    return this.isPlainRead(utf8Decode(words[0]!).toLowerCase(), words);
   }
 
-  /** Whether a command only reads or writes keys, and doesn't wait. @param name in lower case */
-  private isOrdinary(name: string, words: readonly Argument[]): boolean {
-    const kind = kindOf(name);
-    if ((kind !== 'read' && kind !== 'write') || name.endsWith('publish')) return false;
+  /** Whether a command only reads keys, and doesn't wait. @param name in lower case */
+  private isPlainRead(name: string, words: readonly Argument[]): boolean {
+    if (kindOf(name) !== 'read') return false;
     return BlockingRequest.of(name, words, this.client.transport.clock) === null;
   }
 
@@ -119,9 +112,9 @@ export class Session {
       if (lower === 'select') this.isSelectRefused = true; // until `select` knows better
       if (this.isSelectRefused && mayFlush(words.map((word) => byteString(word))))
         this.transaction.refuse(flushAfterRefusedSelect.text);
-      const answer = this.transaction.take(this.pipeline, request, options);
+      const answer = this.transaction.take(this.client, request, options);
       if (answer !== null) return await answer;
-      if (this.isOrdinary(lower, request))
+      if (this.isPlainRead(lower, request))
         return await this.pipeline.command(request, { ...options, reads: this.reads });
       const isLogin = lower === 'auth' && [2, 3].includes(request.length);
       if (isLogin) return await this.logIn(request, options);

@@ -1,30 +1,23 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
-import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Address } from '../address.ts';
-import { type ClientRequest, type Connection, textBytes } from '../nodes/connection.ts';
+import type { ClientRequest, Connection } from '../nodes/connection.ts';
 import type { Outcome, QueuePosition, Recipient } from '../outcome.ts';
-import { Read } from '../requests/read.ts';
-import { type Sessions, Write } from '../requests/write.ts';
+import { Write } from '../requests/write.ts';
 import type { Call } from './call.ts';
 import type { CallOptions } from './call-plan.ts';
 import type { Calls } from './calls.ts';
 import { DirectCall } from './direct-call.ts';
 import { LeaderlessNodes } from './leaderless-nodes.ts';
-import { ReplySizes } from './reply-sizes.ts';
 
 /*
  * Makes the commands of one client on one key take effect in the order of their calls.
  *
  * Each key with pending commands has a queue. A node runs the commands of a connection in their order,
  * so a command is sent at once if it can follow its predecessor on the same connection. Otherwise it
- * waits here until the predecessor has ended. A write never follows a plain read: if the reply to the
- * read were lost, a retry would see the write.
- *
- * Reads and writes by turns would thus need a round trip for each pair. So a read just before a write
- * is sent in the session, if its reply is expected to be short. It then runs in the log, which is as
- * linearizable as level `index`, and a retry gets the stored reply. For the order it counts as a write.
- * Unless the cluster answers it, it is requeued as a plain read.
+ * waits here until the predecessor has ended. A write never follows a read: if the reply to the read
+ * were lost, a retry would see the write. A session is no help, because it may refuse the read and
+ * apply the write, or drop a long reply.
  *
  * Only a retry can break the order. So a command with others before it, or in flight after it, is never
  * retried at once. It *interrupts* the queue and is requeued to wait here. A write that may have been
@@ -36,12 +29,6 @@ import { ReplySizes } from './reply-sizes.ts';
 
 const OVERTAKEN = 'it had to be retried, but a later command for the same key was applied first';
 const LATE = 'an earlier command for the same key did not end in time';
-
-/** A read goes into the session only if a write is among this many next commands. The log entries of a
- *  longer run of reads would cost more than the round trip that they save. */
-const READS_BEFORE_WRITE_MAX = 16;
-/** The room that reads in flight may take in the session: a quarter of its longest reply. */
-const SESSION_BYTES_MAX = 256 * 1024;
 
 /** The pending commands of one key, oldest first. */
 class KeyQueue {
@@ -62,8 +49,6 @@ class KeyQueue {
   leaderless: LeaderlessNodes | null = null;
   /** Resolved when the last command has ended; null if nothing waits for that. */
   emptied: PromiseWithResolvers<void> | null = null;
-  /** Null until a read was answered that others were waiting for. */
-  replySizes: ReplySizes | null = null;
 
   constructor(key: string) {
     this.key = key;
@@ -89,8 +74,6 @@ export class OrderedCall implements Recipient, QueuePosition {
   links: readonly Link[] = [];
   /** The call that carries the command to the cluster; null while the command is queued. */
   running: Call | DirectCall | null = null;
-  /** The room that this read was expected to take in the session; 0 unless it is running there. */
-  sessionBytes = 0;
   /** Whether the command was sent before its predecessor had ended. */
   hasFollowed = false;
   /** Whether the command is already listed among those that may be free to start. */
@@ -123,12 +106,7 @@ export class OrderedCall implements Recipient, QueuePosition {
   }
 
   get mayBeApplied(): boolean {
-    return !this.options.isRead && (this.running?.mayBeApplied ?? false);
-  }
-
-  /** Whether a retry would read the key again. */
-  get isPlainRead(): boolean {
-    return this.options.isRead && this.sessionBytes === 0;
+    return this.running?.mayBeApplied ?? false;
   }
 
   hurry(): void {
@@ -187,7 +165,6 @@ export class OrderedCall implements Recipient, QueuePosition {
 export class KeyOrder {
   private readonly clock: Clock;
   private readonly calls: Calls;
-  private readonly sessions: Sessions | null;
   private readonly queues = new Map<string, KeyQueue>();
   private readonly waiting = new Set<OrderedCall>();
   /**
@@ -199,13 +176,10 @@ export class KeyOrder {
   /** Why the client was closed; null while it is open. */
   private closeReason: string | null = null;
   private lastNumber = 0;
-  /** The sum of `sessionBytes` of all commands. */
-  private sessionBytes = 0;
 
-  constructor(clock: Clock, calls: Calls, sessions: Sessions | null = null) {
+  constructor(clock: Clock, calls: Calls) {
     this.clock = clock;
     this.calls = calls;
-    this.sessions = sessions;
   }
 
   /** The number of queued commands. */
@@ -261,18 +235,13 @@ export class KeyOrder {
     const isAnswer = outcome.kind === 'reply' || outcome.kind === 'refused';
     // A read that ran before the retry of an earlier command has to run again.
     const isEarly =
-      isAnswer && call.isPlainRead && call.hasFollowed && (!call.isFirst || call.isInterrupted);
-    if (isEarly || (!isAnswer && call.sessionBytes > 0)) {
+      isAnswer && call.options.isRead && call.hasFollowed && (!call.isFirst || call.isInterrupted);
+    if (isEarly) {
       this.requeue(call);
       return;
     }
-    const mayOvertake =
-      !call.isPlainRead &&
-      (outcome.kind === 'reply' || (outcome.kind === 'refused' && outcome.isResult === true));
-    if (outcome.kind === 'reply' && call.request instanceof Read)
-      noteReplySize(call, call.request, outcome.value);
-    this.stopRunning(call);
-    if (isAnswer) this.noteAnswer(call, mayOvertake);
+    stopRunning(call);
+    if (isAnswer) this.noteAnswer(call, outcome.kind === 'reply' || outcome.isResult === true);
     this.finish(call, outcome);
   }
 
@@ -312,19 +281,14 @@ export class KeyOrder {
     if (isInterrupted && links.some(({ queue }) => queue.isInterrupted && queue.running > 0)) {
       return false;
     }
-    if (request instanceof Read && !isInterrupted && this.startInSession(call, request))
-      return true;
     let connection: Connection | null = null;
     if (!isFirst) {
-      connection = isInterrupted ? null : connectionBefore(call, options.isRead);
+      connection = isInterrupted ? null : connectionBefore(call);
       if (connection === null || !calls.mayUse(connection, request, options)) return false;
     } else if (!isInterrupted && options.route === 'leader' && links.some(({ next }) => next)) {
       connection = calls.connectionFor(request);
     }
-    for (const { queue } of links) {
-      queue.running++;
-      if (request instanceof Write) queue.replySizes?.wrote(request.args);
-    }
+    for (const { queue } of links) queue.running++;
     call.hasFollowed = !isFirst;
     call.running =
       connection !== null
@@ -333,38 +297,6 @@ export class KeyOrder {
           ? calls.search(request, options, deadlineAtMs, call, null)
           : calls.begin(request, options, deadlineAtMs, call);
     return true;
-  }
-
-  /** Sends a read in the session, so that the write behind it may follow. @returns whether it did */
-  private startInSession(call: OrderedCall, { args, isStale }: Read): boolean {
-    const { calls, sessions } = this;
-    const { deadlineAtMs, isFirst, links } = call;
-    if (sessions === null || isStale || !links.some(isCloseBeforeWrite)) return false;
-    const bytes = links.reduce(
-      (most, { queue }) => Math.max(most, queue.replySizes?.expected(args) ?? Infinity),
-      0,
-    );
-    if (this.sessionBytes + bytes > SESSION_BYTES_MAX || !sessions.isOpen) return false;
-    const write = new Write(sessions, args);
-    const connection = calls.connectionFor(write);
-    if (connection === null || !(isFirst || connection === connectionBefore(call, false)))
-      return false;
-    for (const { queue } of links) queue.running++;
-    this.sessionBytes += bytes;
-    call.sessionBytes = bytes;
-    call.hasFollowed = !isFirst;
-    const options = { ...call.options, isRead: false };
-    call.running = calls.beginAt(connection, write, options, deadlineAtMs, call);
-    return true;
-  }
-
-  private stopRunning(call: OrderedCall): void {
-    for (const { queue } of call.links) {
-      assert(queue.running > 0, () => 'a command has ended that was not running');
-      queue.running--;
-    }
-    this.sessionBytes -= call.sessionBytes;
-    call.sessionBytes = 0;
   }
 
   private wait(call: OrderedCall): void {
@@ -393,7 +325,7 @@ export class KeyOrder {
 
   /** Puts a command that had no effect back into its queues. */
   requeue(call: OrderedCall): void {
-    this.stopRunning(call);
+    stopRunning(call);
     const reason = call.abortReason ?? this.closeReason;
     if (reason !== null) {
       this.finish(call, { kind: 'unavailable', reason });
@@ -410,12 +342,12 @@ export class KeyOrder {
   /**
    * Notes that the cluster has answered a command. Each of its keys has a queue of pending commands, and
    * the answer decides which of them may be sent or retried next.
-   * @param mayOvertake false if the command was refused before it ran, or can run again
+   * @param hasRun false if the command was refused before it ran
    */
-  private noteAnswer(call: OrderedCall, mayOvertake: boolean): void {
+  private noteAnswer(call: OrderedCall, hasRun: boolean): void {
     for (const { previous, next, queue } of call.links) {
       if (previous === null && next === null) continue;
-      if (mayOvertake) queue.applied = Math.max(queue.applied, call.number);
+      if (hasRun && !call.options.isRead) queue.applied = Math.max(queue.applied, call.number);
       if (previous === null && queue.running === 0) queue.isInterrupted = false;
       queue.answeredAtMs = this.clock.now();
       queue.leaderless = null;
@@ -463,38 +395,22 @@ export class KeyOrder {
   }
 }
 
-function isCloseBeforeWrite({ next }: Link): boolean {
-  let link = next;
-  for (let left = READS_BEFORE_WRITE_MAX; link !== null && left > 0; left--, link = link.next)
-    if (!link.call.options.isRead) return true;
-  return false;
-}
-
-/** Records the length of a read's reply in the queues where other commands wait. */
-function noteReplySize(
-  { links, sessionBytes }: OrderedCall,
-  { args }: Read,
-  reply: RespValue,
-): void {
-  let bytes: number | undefined;
-  for (const { next, queue } of links) {
-    if (next === null) continue;
-    bytes ??= textBytes(reply);
-    queue.replySizes ??= new ReplySizes();
-    if (sessionBytes === 0) queue.replySizes.read(args, bytes);
-    else if (bytes > sessionBytes) queue.replySizes.forget(args);
+function stopRunning({ links }: OrderedCall): void {
+  for (const { queue } of links) {
+    assert(queue.running > 0, () => 'a command has ended that was not running');
+    queue.running--;
   }
 }
 
 /** The connection that has all predecessors of a command, if it may follow them; otherwise null. */
-function connectionBefore({ links }: OrderedCall, isPlainRead: boolean): Connection | null {
+function connectionBefore({ links, options }: OrderedCall): Connection | null {
   let found: Connection | null = null;
   for (const { previous } of links) {
     if (previous === null) continue;
-    const { running } = previous.call;
+    const { options: before, running } = previous.call;
     const connection = running instanceof DirectCall ? running.pendingAt : null;
     if (connection === null || (found ?? connection) !== connection) return null;
-    if (previous.call.isPlainRead && !isPlainRead) return null;
+    if (before.isRead && !options.isRead) return null;
     found = connection;
   }
   return found;

@@ -62,11 +62,6 @@ export class Sessions {
     this.warn = warn;
   }
 
-  /** Whether the next write gets a session. */
-  get isOpen(): boolean {
-    return this.usable(this.clock.now()) !== null;
-  }
-
   /** Whether a node should be asked for a session before the next write. */
   get isMissing(): boolean {
     const nowMs = this.clock.now();

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
+import { runBatch } from '../../../src/cli/prompt/batch.ts';
 import { Pipeline } from '../../../src/cli/prompt/pipeline.ts';
+import { Session } from '../../../src/cli/prompt/session.ts';
+import { Client } from '../../../src/client/client.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from '../../client/database/one-node.ts';
+import { FakeCluster, leads, reset, type Script } from '../../client/fake-cluster.ts';
 import { WorldClient } from '../../client/world-client.ts';
 import { show, World } from '../../replica/world.ts';
 import { seeds } from '../../seeds.ts';
@@ -31,21 +35,17 @@ function start(seed: number) {
     world.run(ms);
     await new Promise(setImmediate);
   };
-  return { world, ends, send, run };
+  return { world, library, ends, send, run };
 }
 
 describe('a pipeline', { skip: slow }, () => {
-  test('keeps the order across keys when the leader fails', async () => {
+  test('answers every read when the leader fails', async () => {
     for (const seed of seeds(4)) {
-      const { world, ends, send, run } = start(seed);
-      const expected: string[] = [];
-      for (let i = 1; i <= 30; i++) {
-        for (const line of [`SET k${i} 1`, 'DBSIZE', 'INCR n', 'GET n']) send(line);
-        expected.push('+OK', `:${i === 1 ? 2 : i + 2}`, `:${i}`, `$${i}`);
-      }
-      // Once both kinds of reads have a reply, all other commands are sent together.
-      while (ends[3] === 'pending') await run(0.1);
-      await run(world.scheduler.random.float());
+      const { world, library, ends, send, run } = start(seed);
+      const numbers = Array.from({ length: 8 }, (_, i) => i);
+      for (const i of numbers) library.ask('SET', `k${i}`, `${i}`);
+      for (const i of numbers) send(`GET k${i}`);
+      const expected = numbers.map((i) => `$${i}`);
       assert.ok(ends.includes('pending'), `seed ${seed}`);
       world.kill(world.leader!);
       await run(TIMEOUT_MS);
@@ -58,22 +58,104 @@ describe('a pipeline', { skip: slow }, () => {
     for (const { host } of world.members) world.network.cut(host, 'library');
     world.network.resetAll('library');
     await run(100);
-    for (let i = 0; i < 4; i++) send('INCR n');
+    for (let i = 0; i < 4; i++) send('GET first');
     await run(2.1 * TIMEOUT_MS);
     assert.deepEqual(ends, ['UnavailableError', 'UnavailableError', 'pending', 'pending']);
     world.network.healAll();
     await run(TIMEOUT_MS);
-    assert.deepEqual(ends.slice(2), [':1', ':2']);
+    assert.deepEqual(ends.slice(2), ['$1', '$1']);
   });
 
   test('times out a command that has become the oldest, however many were before it', async () => {
     const { world, ends, send, run } = start(2);
     for (let i = 0; i < 5; i++) send('GET first');
-    send('INCR n');
-    for (let step = 0; step < 1000 && ends[4] === 'pending'; step++) await run(0.1);
+    for (let step = 0; step < 1000 && ends[0] === 'pending'; step++) {
+      send('GET first');
+      await run(0.1);
+    }
     for (const { host } of world.members) world.network.cut(host, 'library');
+    await run(100);
+    const oldest = ends.indexOf('pending');
+    assert.ok(oldest > 0, `${ends}`);
     await run(1.1 * TIMEOUT_MS);
-    assert.deepEqual(ends.slice(4), ['$1', 'UnknownOutcomeError']);
+    assert.deepEqual(ends.slice(oldest - 1, oldest + 1), ['$1', 'UnavailableError']);
+  });
+});
+
+function ioWithInput(lines: readonly string[]): FakeIo {
+  const io = new FakeIo();
+  const chunks = async function* () {
+    yield Buffer.from(lines.join('\n'));
+  };
+  return Object.defineProperty(io, 'input', { value: { chunks } });
+}
+
+describe('commands that are piped into a scripted node', () => {
+  const BY_TURNS = Array.from({ length: 6 }, (_, i) => [`SET a ${i}`, 'GET a']).flat();
+
+  /** @param script gets a command without its session; nothing, if the client asks for an outcome */
+  async function pipe(t: TestContext, io: FakeIo, script: (line: string) => ReturnType<Script>) {
+    const cluster = new FakeCluster();
+    cluster.node(1, (args, time) => {
+      if (args[1] === 'OPEN') return `$32\r\n${'0'.repeat(32)}\r\n`;
+      if (args[0] === 'STATUS') return leads(args, time);
+      return script((args[0] === 'ONCE' ? args.slice(5) : args).join(' '));
+    });
+    const nodes = ['127.0.0.1:1'];
+    const client = new Client(cluster, { nodes, exactlyOnce: true });
+    t.mock.method(
+      Session.prototype as unknown as { connected(): Client },
+      'connected',
+      () => client,
+    );
+    let code: number | null = null;
+    const ended = runBatch(new Session(nodes, TIMEOUT_MS, 'raw'), io).then((own) => (code = own));
+    while (code === null) {
+      await cluster.run(cluster.now() + 100);
+      await Promise.race([ended, new Promise(setImmediate)]);
+    }
+    return code;
+  }
+
+  for (const troubled of ['SET b 1', 'GET b']) {
+    test(`run in their order if ${troubled} is refused for a moment`, async (t) => {
+      const lines = [...BY_TURNS, troubled, 'DEL b', 'DEL c'];
+      const ran: string[] = [];
+      let refusals = 0;
+      const code = await pipe(t, ioWithInput([...lines, '']), (line) => {
+        if (line === troubled && refusals++ === 0) return '-TRYAGAIN log is full\r\n';
+        ran.push(line);
+        return '+OK\r\n';
+      });
+      assert.deepEqual([code, ran], [0, lines]);
+    });
+  }
+
+  test('repeat a read whose reply is lost, before the next write', async (t) => {
+    const ran: string[] = [];
+    const lines = [...BY_TURNS, 'GET big', 'DEL big', ''];
+    const code = await pipe(t, ioWithInput(lines), (line) => {
+      if (line === '') return '-REPLYTOOLONG it was too long\r\n';
+      const isLost = line === 'GET big' && !ran.includes(line);
+      ran.push(line);
+      return isLost ? reset : '+OK\r\n';
+    });
+    assert.deepEqual([code, ran], [0, [...BY_TURNS, 'GET big', 'GET big', 'DEL big']]);
+  });
+
+  test('hold few long replies at a time, however short the earlier ones were', async (t) => {
+    const io = ioWithInput([...Array(100).fill('GET short'), ...Array(30).fill('GET long'), '']);
+    const long = `$100000\r\n${'x'.repeat(100_000)}\r\n`;
+    const held = [0];
+    io.stdout.flushed = async () => void held.push(0);
+    const code = await pipe(t, io, (line) => {
+      if (line !== 'GET long') return '+OK\r\n';
+      held[held.length - 1]!++;
+      return long;
+    });
+    assert.equal(code, 0);
+    assert.ok(Math.max(...held) <= 8, `${held}`);
+    assert.ok(held.length < 30, `${held.length} waves`);
   });
 });
 
@@ -81,28 +163,21 @@ describe('commands that are piped into a node', { skip: slow }, () => {
   const node = new OneNode();
 
   async function pipe(lines: readonly string[]) {
-    const io = new FakeIo();
-    const chunks = async function* () {
-      yield Buffer.from(lines.join('\n'));
-    };
-    Object.defineProperty(io, 'input', { value: { chunks } });
-    let waits = 0;
-    io.stdout.flushed = async () => void waits++;
+    const io = ioWithInput(lines);
     const env = { DKVS_CONNECT: node.address, DKVS_TIMEOUT: '120s' };
-    return { ...(await runDkvs([], { io, env })), waits };
+    return await runDkvs([], { io, env });
   }
 
-  test('go out together, with transactions, and print their replies and errors in order', async () => {
-    const rounds = Array.from({ length: 100 }, (_, i) => i + 1);
+  test('print their replies and errors in order, with transactions', async () => {
+    const rounds = Array.from({ length: 10 }, (_, i) => i + 1);
     const round = ['INCR n', 'MULTI', 'INCR n', 'GET n', 'EXEC', '', 'LPOP n', 'GET n'];
-    const { code, err, out, waits } = await pipe(rounds.flatMap(() => round));
+    const { code, err, out } = await pipe(rounds.flatMap(() => round));
     const replies = (n: number) => `${n - 1}\nOK\nQUEUED\nQUEUED\n${n}\n${n}\n\n${n}\n`;
     assert.deepEqual([code, out], [1, rounds.map((i) => replies(2 * i)).join('')]);
     assert.deepEqual(
       err.match(/line \d+(?=: WRONGTYPE)/g),
       rounds.map((i) => `line ${8 * i - 1}`),
     );
-    assert.ok(waits < 10, `${waits} waves`);
   });
 
   test('end before a SELECT, and stop if it fails', async () => {
