@@ -280,10 +280,13 @@ export class KeyWriter {
     const { rules, work } = this.state;
     if (this.entry.runsScript) work.estimate(isFlush ? CLEARED_UNITS : KEPT_UNITS);
     if (doubledBytes <= 0) return;
-    const units = doubledBytes * DOUBLED_BYTE_UNITS;
+    const isLentEdit = edit !== null && isLent(this.state, edit);
+    // Such an edit hasn't paid for writing the whole value, which is a part of what a second copy costs.
+    const writingUnits = isLentEdit ? 1 / work.costs.bytesPerUnit : 0;
+    const units = doubledBytes * (DOUBLED_BYTE_UNITS + writingUnits);
     work.estimate(units);
     // The count allows for a copy, but a small edit rarely needs one, so it shouldn't hasten a snapshot.
-    const isInPlace = edit === null ? code === EXPIRE : isLent(this.state, edit);
+    const isInPlace = edit === null ? code === EXPIRE : isLentEdit;
     if (isInPlace && rules.editsCostTheirSize) work.spared += units;
   }
 }

@@ -5,6 +5,7 @@ import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
+import { contextOf } from '../context-of.ts';
 import { inTransaction } from '../generated/requests.ts';
 import { raiseLevel, streamOf, takeAll } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
@@ -131,11 +132,13 @@ describe('a transaction', () => {
       const [before, now] = [8, FEATURE_LEVEL].map((level) => {
         const kv = newKv({}, level);
         kv.run(`SET k ${'x'.repeat(256_000)}`);
-        const { work } = kv.machine;
-        exec(kv, line);
-        return kv.machine.work - work;
+        // `machine.work` leaves out what the entry pays for a copy that the node can avoid.
+        return contextOf(kv.machine).work.costOf(() => exec(kv, line));
       });
       assert.ok(now! >= 800 && now! <= before!, `${line}: ${now} and ${before} units`);
+      const kv = newKv({ entryWorkMax: 800 });
+      kv.run('SETRANGE k 255999 x');
+      assert.match(String(exec(kv, line, 'INCR a')), /^EXECABORT command 2 /);
     }
   });
 
