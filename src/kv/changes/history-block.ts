@@ -2,6 +2,7 @@ import { viewOf } from '../../base/bytes/bytes.ts';
 import type { RereadFindings } from '../memory/reread.ts';
 import type { SpareBuffers } from '../memory/spare-buffers.ts';
 import { murmur3 } from '../murmur3.ts';
+import { LentIndex } from './lent-index.ts';
 
 export const BLOCK_BYTES = 64 * 1024;
 
@@ -17,6 +18,7 @@ export class Block {
   /** The last check for memory corruption (`reread`) hashed the bytes before this position. */
   private readTo = 0;
   private hash = 0;
+  readonly lent: LentIndex = new LentIndex();
 
   constructor(bytes: Uint8Array, end = 0) {
     this.bytes = bytes;

@@ -16,14 +16,27 @@ import type { ValueEdit } from '../memory/value-edit.ts';
 import type { Savepoint } from '../savepoint.ts';
 import { BLOCK_BYTES, Block } from './history-block.ts';
 import {
+  codeAt,
+  DATABASE_SHIFT,
+  HEAD_BYTES,
+  KEY_LENGTH_AT,
+  KIND_AT,
+  LENT,
+  loanIdAt,
+  recordBytes,
+  VALUE_LENGTH_AT,
+  valueAt,
+} from './history-records.ts';
+import {
   isLentRecord,
   type LentChange,
   type LentRecord,
+  type LentVisitor,
   lentChange,
-  loanIdAt,
   versionsOf,
   writeLent,
 } from './lent-changes.ts';
+import type { RecordTest } from './lent-index.ts';
 import { type Lender, type LendingKey, type Loan, Loans } from './loans.ts';
 
 /**
@@ -52,8 +65,6 @@ export const FLUSHALL = 4;
 export const UPDATE = 5;
 /** To the readers of its database, FLUSHDB looks like FLUSHALL. It needs feature level 9. */
 export const FLUSHDB = 6;
-/** A SET whose record borrows the value (loans.ts). It needs feature level 16. */
-const LENT = 7;
 type KeyCode = typeof SET | typeof EXPIRE | typeof DEL | typeof EXPIRED | typeof UPDATE;
 export type ChangeCode = KeyCode | typeof FLUSHALL | typeof FLUSHDB;
 
@@ -106,14 +117,6 @@ interface Page {
   readonly isCut?: true;
 }
 
-/*
- * A record: revision u64 · code and database u8 · key length u32 · value length u32 · key · value
- */
-const KIND_AT = 8;
-const DATABASE_SHIFT = 4;
-const KEY_LENGTH_AT = 9;
-const VALUE_LENGTH_AT = 13;
-const HEAD_BYTES = 17;
 const WORD = 2 ** 32;
 
 /** The initial size of the first block. It starts small and grows, because many histories are short. */
@@ -355,8 +358,11 @@ export class History {
     if (from < this.beginning) return { begin: this.firstRevision(last) };
     const changes: Change[] = [];
     const lent: LentChange[] = [];
+    const isOwed: RecordTest = (bytes, at) => matches(bytes, at, prefix, database, filter);
     const page = (end: Omit<Page, 'changes'>) =>
-      lent.length === 0 ? { changes, ...end } : this.withValues({ changes, ...end }, lent, lender);
+      lent.length === 0
+        ? { changes, ...end }
+        : this.withValues({ changes, ...end }, lent, lender, isOwed);
     let bytes = 0;
     let scannedBytes = 0;
     let scannedTo = from;
@@ -390,10 +396,21 @@ export class History {
   }
 
   /** Completes the changes of a page that have borrowed their values. The page ends before a gap. */
-  private withValues(page: Page, lent: readonly LentChange[], lender: Lender): Changes {
-    const { bytesMax, currentLoans: loans } = this;
-    const recordsOf = (ids: readonly number[]) => this.recordsOf(ids, lent[0]!.revision);
-    const { values, gap } = versionsOf(lent, { bytesMax, loans, lender, recordsOf });
+  private withValues(
+    page: Page,
+    lent: readonly LentChange[],
+    lender: Lender,
+    isOwed: RecordTest,
+  ): Changes {
+    const from = lent[0]!.revision;
+    const { values, gap } = versionsOf(lent, {
+      bytesMax: this.bytesMax,
+      loans: this.currentLoans,
+      lender,
+      walkLoans: (ids, visit) =>
+        this.walkLent(from, (bytes, at) => ids.has(loanIdAt(bytes, valueAt(bytes, at))), visit),
+      walkOwed: (visit) => this.walkLent(from, isOwed, visit),
+    });
     if (gap?.from === page.changes[0]!.revision) return { begin: revision(gap.next) };
     const changes = page.changes
       .map((change, at) => (values.has(at) ? { ...change, value: values.get(at)! } : change))
@@ -402,19 +419,15 @@ export class History {
     return { changes: changes.filter((one) => one.revision < gap.from), next: revision(gap.from) };
   }
 
-  /** Finds the records of some loans, at least those from a revision on. */
-  private recordsOf(ids: readonly number[], from: number): ReadonlyMap<number, LentRecord[]> {
-    const found = new Map(ids.map((id) => [id, [] as LentRecord[]]));
-    const last = ids.reduce((max, id) => Math.max(max, this.currentLoans.get(id)!.last), 0);
-    for (let b = this.blockOf(from); b < this.blocks.length; b++) {
-      const { bytes, end } = this.blocks[b]!;
-      for (let at = b === 0 ? this.startAt : 0; at < end; at += recordBytes(bytes, at)) {
-        if (readU64(bytes, at) > last) return found;
-        if (codeAt(bytes, at) === LENT)
-          found.get(loanIdAt(bytes, valueAt(bytes, at)))?.push(lentRecordAt(bytes, at));
+  /** Visits the records that borrow and pass the test, from the newest back to a revision. */
+  private walkLent(from: number, test: RecordTest, visit: LentVisitor): void {
+    for (let b = this.blocks.length - 1, first = this.blockOf(from); b >= first; b--) {
+      const { bytes, end, lent } = this.blocks[b]!;
+      for (const at of lent.find(bytes, end, from, test)) {
+        const to = at + recordBytes(bytes, at);
+        if (!visit(bytes, valueAt(bytes, at), to, readU64(bytes, at))) return;
       }
     }
-    return found;
   }
 
   /**
@@ -538,20 +551,11 @@ export class HistoryCheck {
   }
 }
 
-const recordBytes = (bytes: Uint8Array, at: number): number =>
-  HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT) + readU32(bytes, at + VALUE_LENGTH_AT);
-
-const valueAt = (bytes: Uint8Array, at: number): number =>
-  at + HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT);
-
 const lentRecordAt = (bytes: Uint8Array, at: number): LentRecord => ({
   bytes,
   from: valueAt(bytes, at),
   to: at + recordBytes(bytes, at),
 });
-
-const codeAt = (bytes: Uint8Array, at: number): number =>
-  bytes[at + KIND_AT]! % (1 << DATABASE_SHIFT);
 
 function isFlush(bytes: Uint8Array, at: number): boolean {
   const code = codeAt(bytes, at);

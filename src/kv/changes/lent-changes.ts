@@ -1,11 +1,6 @@
-import {
-  type ByteWriter,
-  byteString,
-  copyBytes,
-  readU32,
-  readU64,
-} from '../../base/bytes/bytes.ts';
+import { type ByteWriter, byteString, copyBytes, readU32 } from '../../base/bytes/bytes.ts';
 import type { Patch } from '../memory/value-edit.ts';
+import { loanIdAt } from './history-records.ts';
 import { type Lender, type Loans, lentValue } from './loans.ts';
 
 /*
@@ -17,6 +12,12 @@ const LENGTH_AT = 8;
 const HEAD_BYTES = 12;
 const PATCH_HEAD_BYTES = 8;
 
+/**
+ * A short record can stand for megabytes, so the size of the history doesn't limit how far a reader falls
+ * behind. It may be owed this many times that size in borrowed values, of all its keys together.
+ */
+const OWED_HISTORIES_MAX = 16;
+
 /** The part of such a record after its key: bytes[from, to). */
 export interface LentRecord {
   readonly bytes: Uint8Array;
@@ -24,7 +25,6 @@ export interface LentRecord {
   readonly to: number;
 }
 
-export const loanIdAt = (bytes: Uint8Array, from: number): number => readU64(bytes, from);
 const lentLengthAt = (bytes: Uint8Array, from: number): number => readU32(bytes, from + LENGTH_AT);
 
 /**
@@ -79,20 +79,34 @@ interface Gap {
   readonly next: number;
 }
 
+/** Gets the part of a record after its key, as in `LentRecord`. @returns whether the walk goes on */
+export type LentVisitor = (
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  revision: number,
+) => boolean;
+
 /** What `versionsOf` needs of the history. */
 interface Source {
   readonly bytesMax: number;
   readonly loans: Loans;
   readonly lender: Lender;
-  /** Finds the records of some loans, at least those from the first change on. */
-  recordsOf(ids: readonly number[]): ReadonlyMap<number, readonly LentRecord[]>;
+  /** Visits the records of some loans, from the newest back to the revision of the first change. */
+  walkLoans(ids: Pick<ReadonlySet<number>, 'has'>, visit: LentVisitor): void;
+  /** The same for the records that borrow from the reader's keys. */
+  walkOwed(visit: LentVisitor): void;
 }
 
 /** @returns the values of the changes that a reader gets before a gap, by `LentChange.index` */
 export function versionsOf(
   changes: readonly LentChange[],
-  { bytesMax, loans, lender, recordsOf }: Source,
+  source: Source,
 ): { readonly values: ReadonlyMap<number, string>; readonly gap: Gap | null } {
+  const { bytesMax, loans, lender, walkLoans } = source;
+  const values = new Map<number, string>();
+  const tooOld = lastTooOld(source);
+  if (tooOld > 0) return { values, gap: { from: changes[0]!.revision, next: tooOld + 1 } };
   const lastValueOf = (id: number) => {
     const loan = loans.get(id);
     return loan === undefined ? null : lentValue(loan, lender);
@@ -100,11 +114,32 @@ export function versionsOf(
   const lostUpTo = ({ loan, revision }: LentChange) =>
     lastValueOf(loan) === null ? (loans.get(loan)?.last ?? revision) : 0;
   const { wanted, gap } = chooseVersions(changes, bytesMax, lostUpTo);
-  const values = new Map<number, string>();
-  const byLoan = Map.groupBy(wanted, ({ loan }) => loan);
-  for (const [id, records] of recordsOf([...byLoan.keys()]))
-    takeBack(lastValueOf(id)!, records, byLoan.get(id)!, values);
+  const rewinds = new Map<number, Rewind>();
+  for (const [id, ofLoan] of Map.groupBy(wanted, ({ loan }) => loan))
+    rewinds.set(id, new Rewind(lastValueOf(id)!, ofLoan, values));
+  walkLoans(rewinds, (bytes, from, to) => {
+    rewinds.get(loanIdAt(bytes, from))!.takeBack(bytes, from, to);
+    return values.size < wanted.length;
+  });
   return { values, gap };
+}
+
+/** The last revision from which the reader would be owed too much; 0 if it isn't that far behind. */
+function lastTooOld({ bytesMax, walkOwed }: Source): number {
+  let owed = 0;
+  let current = 0;
+  let roomInRevision = 0;
+  const owedMax = OWED_HISTORIES_MAX * bytesMax;
+  walkOwed((bytes, from, _to, revision) => {
+    // No revision gives a reader more than `bytesMax` (`chooseVersions`).
+    if (revision !== current) roomInRevision = bytesMax;
+    current = revision;
+    const length = Math.min(roomInRevision, lentLengthAt(bytes, from));
+    roomInRevision -= length;
+    owed += length;
+    return owed <= owedMax;
+  });
+  return owed > owedMax ? current : 0;
 }
 
 /**
@@ -132,33 +167,42 @@ function chooseVersions(
   return { wanted, gap: null };
 }
 
-/**
- * Computes versions of one borrowed value, in one pass from the newest to the oldest.
- * @param value the value after the last record of the loan
- * @param records all records of the loan from the first wanted one on, oldest first
- * @param wanted the changes that get a value, oldest first
- * @param values gets the versions as byte strings, by `LentChange.index`
- */
-function takeBack(
-  value: Uint8Array,
-  records: readonly LentRecord[],
-  wanted: readonly LentChange[],
-  values: Map<number, string>,
-): void {
-  let version = value;
-  for (let i = records.length - 1, left = wanted.length; ; i--) {
-    const { bytes, from, to } = records[i]!;
-    const change = wanted[left - 1]!;
-    if (change.bytes === bytes && change.from === from) {
-      values.set(change.index, byteString(version, 0, change.length));
-      if (--left === 0) return;
+/** Computes versions of one borrowed value, in one pass from the newest to the oldest. */
+class Rewind {
+  private version: Uint8Array;
+  private isCopy = false;
+  private readonly wanted: LentChange[];
+  private readonly values: Map<number, string>;
+
+  /**
+   * @param value the value after the last record of the loan
+   * @param wanted the changes that get a value, oldest first; the list is used up
+   * @param values gets the versions as byte strings, by `LentChange.index`
+   */
+  constructor(value: Uint8Array, wanted: LentChange[], values: Map<number, string>) {
+    // A value never shrinks during a loan, so no wanted version is longer than the last.
+    this.version = value.subarray(0, wanted.at(-1)!.length);
+    this.wanted = wanted;
+    this.values = values;
+  }
+
+  /** Must get each record of the loan, newest first. */
+  takeBack(bytes: Uint8Array, from: number, to: number): void {
+    const { wanted } = this;
+    const change = wanted.at(-1);
+    if (change?.bytes === bytes && change.from === from) {
+      this.values.set(change.index, byteString(this.version, 0, change.length));
+      wanted.pop();
     }
-    for (let at = from + HEAD_BYTES; at < to;) {
+    if (wanted.length === 0) return;
+    for (let at = from + HEAD_BYTES; at < to; at += PATCH_HEAD_BYTES + readU32(bytes, at + 4)) {
+      const offset = readU32(bytes, at);
+      const length = Math.min(readU32(bytes, at + 4), this.version.length - offset);
+      if (length <= 0) continue;
       // Appending overwrites nothing, so a log needs no copy. Nor does a reader that keeps up.
-      if (version === value) version = value.slice();
-      const end = at + PATCH_HEAD_BYTES + readU32(bytes, at + 4);
-      copyBytes(bytes, at + PATCH_HEAD_BYTES, end, version, readU32(bytes, at));
-      at = end;
+      if (!this.isCopy) this.version = this.version.slice();
+      this.isCopy = true;
+      copyBytes(bytes, at + PATCH_HEAD_BYTES, at + PATCH_HEAD_BYTES + length, this.version, offset);
     }
   }
 }

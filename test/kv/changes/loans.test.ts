@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import type { KeyFilter } from '../../../src/kv/changes/history.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import { decodeParts, encodeParts } from '../../../src/kv/snapshot/state-parts.ts';
 import { MalformedState } from '../../../src/kv/snapshot/state-stream.ts';
@@ -77,6 +78,69 @@ describe('the history borrows long values', { skip: slow }, () => {
     assert.equal(kv.plain('BITCOUNT bits 1 -2'), 33_000);
     assert.deepEqual(feedOf(kv, 'config', 1), ['set config 1']);
     assert.deepEqual(feedOf(kv, 'bits', from), ['set bits a', 'set bits a']);
+  });
+
+  it('ten SETBITs in 1 MB or 4 MB end no feed of that key', () => {
+    for (const bytes of [MB, 4 * MB]) {
+      const kv = machineWith(['bits'], bytes);
+      for (const n of numbers(10)) kv.run(`SETBIT bits ${800 + n} 1`);
+      assert.deepEqual(feedOf(kv, 'bits', 2), Array(11).fill('set bits'));
+    }
+  });
+
+  for (const [count, bytes] of [
+    [1, 4 * MB],
+    [100, 100_000],
+  ] as const)
+    it(`a reader that is owed too many versions of ${count} × ${bytes} bytes gets an error`, () => {
+      const keys = numbers(count).map((n) => `bits${n}`);
+      const kv = machineWith(keys, bytes);
+      for (const n of numbers(3000)) kv.run(`SETBIT ${keys[n % count]} ${800 + n} 1`);
+      const { revision, lastApplied } = kv.machine;
+      const begin = revision + 1 - Math.floor((16 * defaultLimits.historyBytesMax) / bytes);
+      for (const line of ['SETRANGE log 5000 .', 'SETRANGE log 0 a', 'SET config 2']) kv.run(line);
+      const snapshot = takeAll(kv.machine.beginSnapshot());
+      for (const node of [kv, new TestMachine({}, restoreMachine(snapshot, lastApplied + 3))]) {
+        const endOfPage = (from: number, filter: KeyFilter | null = null) => {
+          const page = node.machine.changesFrom(bytesOf(''), from, 1e9, 1, 1e9, 0, filter);
+          return 'begin' in page ? `TOOOLD ${page.begin}` : page.next;
+        };
+        assert.deepEqual(
+          [1, 2, begin - 1, begin].map((from) => endOfPage(from)),
+          [2, `TOOOLD ${begin}`, `TOOOLD ${begin}`, begin + 1],
+        );
+        assert.deepEqual(feedOf(node, 'config', 1), ['set config 1', 'set config 2']);
+        assert.deepEqual(feedOf(node, 'log', 1), ['set log', 'set log a']);
+        const hidesBits: KeyFilter = (key, from) => key[from] !== 'b'.charCodeAt(0);
+        assert.equal(endOfPage(2, hidesBits), revision + 2);
+      }
+    });
+
+  it("a reader of a long string doesn't look at each edit of another one", () => {
+    const kv = machineWith(['log', 'bits'], 5000);
+    for (const n of numbers(2000)) kv.run(`SETBIT bits ${n} 1`);
+    kv.run('RENAME log moved');
+    kv.run('SETRANGE moved 0 a');
+    let looks = 0;
+    const page = kv.machine.changesFrom(bytesOf('log'), 1, 1, 1, 1, 0, () => ++looks > 0);
+    assert.ok('changes' in page);
+    assert.deepEqual(feedOf(kv, 'log', 1), ['set log', 'del log']);
+    kv.machine.changesFrom(bytesOf('log'), page.next, 1, 1, 1, 0, () => ++looks > 0);
+    assert.ok(looks < 20, `${looks} keys`);
+  });
+
+  it('an early version costs its own length, however long the string has become', (t) => {
+    const kv = machineWith(['log'], 5000);
+    for (const line of [`SETRANGE log ${MB} x`, 'SETRANGE log 4999 ab', 'SETRANGE log 9000 c'])
+      kv.run(line);
+    const slices = t.mock.method(
+      Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array,
+      'slice',
+    );
+    const page = kv.machine.changesFrom(bytesOf('log'), 2, 1, 1);
+    const copied = slices.mock.calls.map(({ result }) => result!.length);
+    assert.deepEqual(copied, [5000]);
+    assert.ok('changes' in page && page.changes[0]!.value === `${'\0'.repeat(4999)}.`);
   });
 
   it('only its own readers miss a revision whose values exceed the history', () => {
