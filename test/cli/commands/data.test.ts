@@ -334,7 +334,7 @@ describe('a redirect', () => {
     assert.deepEqual(set, { code: 0, out: 'OK\n', err: '' });
     assert.deepEqual(
       follower.received.map(([name]) => name),
-      ['CLIENT', 'ONCE', 'SET'],
+      ['CLIENT', 'CLIENT', 'ONCE', 'SET'],
     );
   });
 });
