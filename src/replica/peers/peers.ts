@@ -169,7 +169,7 @@ export class Peers {
     this.flush();
     for (const [peer, acceptor] of this.handshakes) {
       acceptor.sendHeartbeats();
-      if (isLeader && this.bufferedBytes(peer) > 0) acceptor.sendBusy();
+      if (isLeader && this.bufferedBytes(peer) > 0) this.sendBusy(peer);
     }
   }
 
@@ -179,10 +179,14 @@ export class Peers {
     this.handshakes.get(peer)?.excuseSilence();
   }
 
-  /** Sends a `Busy` frame. @param to null: to all peers */
+  /**
+   * Sends a `Busy` frame, but only to peers that this node's own link reaches. The frame promises that
+   * messages will follow, so it would otherwise keep a leader in office that can commit nothing.
+   * @param to null: to all peers
+   */
   sendBusy(to: NodeId | null): void {
     for (const [peer, acceptor] of this.handshakes)
-      if (to === null || peer === to) acceptor.sendBusy();
+      if ((to === null || peer === to) && this.isOpen(peer)) acceptor.sendBusy();
   }
 
   /** Discards the unsent data of a leader that has stepped down. While it arrived, followers would elect

@@ -37,7 +37,7 @@ export const afterMessages =
     const kept = copyAll(args); // the input buffer will be reused
     const sinceMs = services.now();
     return new AwaitedReply(
-      () => Math.min(router.reads.lateAtMs(sinceMs), view.hopefulUntilMs),
+      () => router.reads.lateAtMs(sinceMs),
       (_nowMs, isLate) => (hasCaughtUp() || isLate ? leave(client, services, kept) : null),
     );
   };

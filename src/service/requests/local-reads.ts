@@ -236,14 +236,15 @@ export class LocalReads {
   get nextDeadlineMs(): number {
     const oldest = this.expiring.oldest?.request ?? this.batches.peek()?.requests.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    return Math.min(this.lateAtMs(oldest.arrivedMs), this.context.view.hopefulUntilMs);
+    return this.lateAtMs(oldest.arrivedMs);
   }
 
-  /** When a wait for this node's state, which began at this time, shows a fault. */
+  /** When a wait for this node's state, which began at this time, shows a fault. Work postpones
+   *  that only while a leader is known or can be expected. */
   lateAtMs(sinceMs: number): number {
     const { options, view } = this.context;
     const restartedAtMs = Math.max(sinceMs, view.progressAtMs, view.ownWorkAtMs);
-    return restartedAtMs + options.requestTiming.electionWaitMs;
+    return Math.min(restartedAtMs + options.requestTiming.electionWaitMs, view.hopefulUntilMs);
   }
 
   /** Refuses the reads that have waited for too long. */

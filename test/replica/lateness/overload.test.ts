@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultTiming } from '../../../src/raft/timing.ts';
+import { SILENT_TICKS_MAX, TICK_MS } from '../../../src/replica/peers/peer-context.ts';
 import { slow } from '../../amount.ts';
 import { DistantWorld, KIB, link } from '../distant-world.ts';
 import { SlowCommands, slowKey } from '../slow-commands.ts';
@@ -25,6 +26,25 @@ function sender(world: DistantWorld, at: Node, ...args: readonly string[]): SimC
   client.ask('PING');
   client.send(...args);
   return client;
+}
+
+/** Keeps a node busy with stale reads of this length, for the rest of the test. */
+function keepBusy(world: DistantWorld, at: Node, ms: number): void {
+  for (const client of crowd(world, at, 5, () => 'PING'))
+    client.onChange = () => client.send('READS', 'stale', 'GET', slowKey(ms, 'again'));
+}
+
+/** Drops the packets of all connections that this node dials, and of no others. */
+function dropDialed({ network }: DistantWorld, { place }: Node): void {
+  const host = network.host(place.host)!;
+  const drop = (stream: object) =>
+    Object.assign(stream, { passesForward: () => false, passesBack: () => false });
+  for (const stream of host.streams) {
+    const { acceptance, peer } = stream as unknown as { acceptance: object | null; peer: object };
+    if (acceptance === null) for (const end of [stream, peer]) drop(end);
+  }
+  const connect = host.connect.bind(host);
+  host.connect = (address, handlers) => connect({ ...address, host: 'nowhere' }, handlers);
 }
 
 describe('L25: a backlog of slow commands is only a delay', { skip: slow }, () => {
@@ -97,9 +117,7 @@ describe('L25: a backlog of slow commands is only a delay', { skip: slow }, () =
     const world = new DistantWorld(NEAR);
     new SlowCommands(world);
     const leader = world.leader!;
-    for (const client of crowd(world, leader, 5, () => 'PING')) {
-      client.onChange = () => client.send('READS', 'stale', 'GET', slowKey(50, 'again'));
-    }
+    keepBusy(world, leader, 50);
     world.run(500);
     const reader = sender(world, leader, 'READS', 'index', 'GET', 'k');
     world.until(() => reader.replies.length === 2, 2000);
@@ -123,6 +141,39 @@ describe('L25: a backlog hides no failure', { skip: slow }, () => {
       world.until(() => late.replies.length === 2, 2000);
       assert.match(show(late.replies[1]!), /^-CLUSTERDOWN/);
       assert.match(world.repliesOf(writer, 3)[2]!, /^-(UNKNOWN|CLUSTERDOWN)/);
+    });
+
+  for (const ms of [100, 300, 2000])
+    it(`a leader whose own connections are dead is replaced during stale reads of ${ms} ms`, () => {
+      const world = new DistantWorld(NEAR);
+      new SlowCommands(world);
+      const { followers, leader } = world;
+      keepBusy(world, leader!, ms);
+      world.run(1000);
+      dropDialed(world, leader!);
+      // A blocked node has one tick after each command. The first may still find earlier bytes.
+      const noticedMs = (SILENT_TICKS_MAX + 2) * (TICK_MS + ms);
+      const isReplaced = () => followers.some(({ replica }) => replica!.view.role === 'leader');
+      world.until(isReplaced, noticedMs + 2 * electionTimeoutMaxMs);
+      assert.equal(world.client(followers[0]!).ask('SET', 'k', 'v'), '+OK');
+    });
+
+  for (const [place, ...lines] of [
+    ['follower', 'GATEWAY STATE SUBSCRIBING'],
+    ['leader', 'GATEWAY STATE SUBSCRIBING'],
+    ['leader', 'GATEWAY STATE SUBSCRIBING EARLY', 'GATEWAY STATE'],
+  ] as const)
+    it(`a busy ${place} that is cut off closes a link that waits in ${lines.join(', ')}`, () => {
+      const world = new DistantWorld(NEAR);
+      new SlowCommands(world);
+      const at = place === 'leader' ? world.leader! : world.followers[0]!;
+      const client = sender(world, at, 'PING');
+      keepBusy(world, at, 100);
+      world.run(1000);
+      for (const other of world.nodes)
+        if (other !== at) world.network.cut(at.place.host, other.place.host);
+      for (const line of lines) client.type(line);
+      world.until(() => client.closed, 2000);
     });
 
   it("a follower's own backlog doesn't delay its error if the leader can't hear it", () => {

@@ -28,15 +28,17 @@ export function awaitMessages(
 ): Deferred {
   const { router, subscriptions } = services;
   const hasCaughtUp = router.reads.beginCatchUp();
-  let sinceMs = services.now();
+  const sinceMs = services.now();
+  const lateAtMs = (): number => (hasCaughtUp === null ? sinceMs : router.reads.lateAtMs(sinceMs));
+  let isCurrent = false;
   return new AwaitedReply(
-    () => (hasCaughtUp === null ? sinceMs : router.reads.lateAtMs(sinceMs)),
+    () => (isCurrent ? NEVER : lateAtMs()),
     (_nowMs, isLate) => {
-      if (sinceMs !== NEVER && !hasCaughtUp?.()) {
+      if (!isCurrent && !hasCaughtUp?.()) {
         if (isLate) client.shed();
         return isLate ? reply() : null;
       }
-      sinceMs = NEVER;
+      isCurrent = true;
       if (client.cursor?.state === 'behind') return null;
       subscriptions.cursors.open(client, 'live');
       subscriptions.cursors.sendAside(client, null);
