@@ -319,6 +319,7 @@ export class StateMachine extends StateView {
     if (command === null) return MALFORMED;
     if (!this.entry.isRead)
       this.allow(allowanceOf(record, ENTRY_HEADER_BYTES, state.dataBytes), record);
+    state.work.memory.countsRemovals = definition.needsMemory;
     const ceilingBytes = ceilingOf(record, ENTRY_HEADER_BYTES);
     return ceilingBytes !== Number.POSITIVE_INFINITY && mayOutgrow(definition, command, state.rules)
       ? belowCeiling(this.context, record, () => this.run(definition, command))

@@ -381,7 +381,7 @@ describe('frames: fields that later versions add', () => {
   it('report the headroom only to members that know it', () => {
     const message = messages.find(({ kind }) => kind === 'AppendEntriesResponse')!;
     for (const headroomBytes of [0, 2 ** 40]) {
-      const report = { ...NO_REPORT, headroomBytes };
+      const report = { ...NO_REPORT, headroomBytes, workBytes: 2 ** 24 };
       const readAt = (level: number) => only(readAll([encoder.encode(message, level, report)]));
       assert.deepEqual(readAt(16), { ...message, report });
       assert.deepEqual(readAt(15), message);

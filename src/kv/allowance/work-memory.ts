@@ -12,6 +12,9 @@
  * - **Until the entry ends:** messages (`EntryScope.heldBytes`), and what scripts and transactions have
  *   written beside the old data of their undo (written-keys.ts).
  *
+ * The blocks that a removal copies are free in a plain command that adds no data, because a full node
+ * must be able to shrink. They are at most as large as the collection.
+ *
  * A command that allocates in another way must call `take` first. Garbage isn't counted, because the node
  * collects it during a long entry (replica/space/work-garbage.ts).
  */
@@ -28,6 +31,8 @@ export class WorkMemory {
   bytesMax: number = UNLIMITED;
   /** What the scripts and transactions around the current command hold. Each restores it at its end. */
   outerBytes = 0;
+  /** Whether the blocks that a removal copies count. */
+  countsRemovals = true;
   /** What the current command has taken. */
   private commandBytes = 0;
   /** The part of that in trees, which stays if the command stores them. */
@@ -44,6 +49,7 @@ export class WorkMemory {
   beginEntry(): void {
     this.bytesMax = UNLIMITED;
     this.outerBytes = 0;
+    this.countsRemovals = true;
     this.builtBytes = 0;
   }
 

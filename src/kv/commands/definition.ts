@@ -78,8 +78,11 @@ export function run<T>(
   if (definition.valueType === null) return checkAndApply(definition, state, command, replyBudget);
   // A command looks its key up several times.
   const { index } = state.keyspace;
-  index.pin((command as OneKey).key);
+  const { key } = command as OneKey;
+  index.pin(key);
+  state.work.places.enter(key, state.entry.database);
   const reply = checkAndApply(definition, state, command, replyBudget);
+  state.work.places.enter(null, 0);
   index.unpin();
   return reply;
 }

@@ -20,9 +20,11 @@ export interface MemberReport {
   /** How large the data may become in the sender's memory (replica/space/memory-budget.ts); Infinity if
    *  it has no limit. */
   readonly dataBytesMax: number;
-  /** By how much the sender's process may still grow (replica/space/resident-watch.ts); at least 0.
-   *  Infinity if it has no memory limit, or a build that doesn't report this. */
+  /** The sender's `MemoryBudget.workHeadroomBytes`. Infinity if it has no memory limit, or a build that
+   *  doesn't report this. */
   readonly headroomBytes: number;
+  /** The sender's account for work (ledger/accounts.ts). Infinity in the same cases. */
+  readonly workBytes: number;
   /** How long the sender had the entries before it answered, in µs, for EXPLAIN; 0 if unknown. */
   readonly heldUs: number;
   /** The part of `heldUs` that the sender's disk spent writing and syncing the entries. */
@@ -46,6 +48,7 @@ export const NO_REPORT: MemberReport = {
   diskBytes: Number.POSITIVE_INFINITY,
   dataBytesMax: Number.POSITIVE_INFINITY,
   headroomBytes: Number.POSITIVE_INFINITY,
+  workBytes: Number.POSITIVE_INFINITY,
   heldUs: 0,
   syncUs: 0,
   checkIndex: INDEX_ZERO,

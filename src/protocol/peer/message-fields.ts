@@ -132,11 +132,13 @@ const fieldsOf: {
     const hasYielded = fields.flag(report.hasYielded);
     const dataBytesMax = sizeOrInfinity(fields, report.dataBytesMax);
     const headroomBytes = sizeOrInfinity(fields.since(16), report.headroomBytes);
+    const workBytes = sizeOrInfinity(fields.since(16), report.workBytes);
     read.report = {
       clockMs,
       diskBytes,
       dataBytesMax,
       headroomBytes,
+      workBytes,
       heldUs,
       syncUs,
       checkIndex,

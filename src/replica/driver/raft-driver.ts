@@ -136,7 +136,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.diskCheck = new DiskCheck(context, this.snapshots);
     this.garbage = new WorkGarbage(options.memory ?? null, machine);
     machine.readBytesMax = () =>
-      workBytesOf(context.memory.limitBytes, context.memory.headroomBytes);
+      workBytesOf(context.memory.workBytes, context.memory.workHeadroomBytes);
     this.growth = new GrowthLimit(this.raft, context.headroom, machine);
     this.memoryLimit = new MemoryLimit(this.raft, context.memory);
     machine.whileBusy = () => {
@@ -177,8 +177,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const { growth, memoryLimit } = this;
     const memoryBytes = memoryLimit.at(nowMs);
     growth.stampCeiling(record, nowMs, memoryBytes);
-    const { limitBytes } = this.context.memory;
-    growth.stampAllowance(record, memoryBytes, limitBytes, memoryLimit.headroomAt(nowMs));
+    const workBytes = memoryLimit.workAt(nowMs);
+    growth.stampAllowance(record, memoryBytes, workBytes, memoryLimit.headroomAt(nowMs));
     const outcome = raft.propose(EntryType.Command, record);
     if (outcome === 'overloaded') this.probe?.logFull();
     return outcome;
@@ -395,7 +395,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       clockMs: Math.floor(this.clock.wallMs()),
       diskBytes: headroom.usableBytes,
       dataBytesMax: this.context.memory.dataBytesMax,
-      headroomBytes: Math.max(0, this.context.memory.headroomBytes),
+      headroomBytes: this.context.memory.workHeadroomBytes,
+      workBytes: this.context.memory.workBytes,
       heldUs,
       syncUs: Math.min(Math.round(storage.lastSyncMs * 1000), heldUs),
       checkIndex: this.checks.reportedIndex,

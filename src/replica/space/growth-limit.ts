@@ -56,7 +56,13 @@ export class GrowthLimit {
   private ceilingBytes = 0;
   private ceilingUntilMs = Number.NEGATIVE_INFINITY;
   /** The last allowance, and the inputs from which it was computed. */
-  private readonly allowance = { packed: 0, headroomBytes: -1, memoryBytes: -1, ceilingBytes: -1 };
+  private readonly allowance = {
+    packed: 0,
+    workBytes: -1,
+    headroomBytes: -1,
+    memoryBytes: -1,
+    ceilingBytes: -1,
+  };
   /** Whether the data is too large for a majority of the disks, whether only deletes may enter the log,
    *  and until when these cached values are valid. */
   private isOutgrown = false;
@@ -161,27 +167,28 @@ export class GrowthLimit {
   /**
    * Writes into the record how much memory it may take while it runs (work-allowance.ts). Must follow
    * `stampCeiling`, and get the same `memoryBytes`.
-   * @param limitBytes this node's memory limit
+   * @param workBytes the smallest account for work among the voters
    * @param headroomBytes the lowest headroom among the voters
    */
   stampAllowance(
     record: Uint8Array,
     memoryBytes: number,
-    limitBytes: number,
+    workBytes: number,
     headroomBytes: number,
   ): void {
     const { allowance, ceilingBytes } = this;
     if (headroomBytes === Number.POSITIVE_INFINITY) return;
     if (this.raft.status.log.clusterLevel < ALLOWANCE_LEVEL) return;
     const isKnown =
+      workBytes === allowance.workBytes &&
       headroomBytes === allowance.headroomBytes &&
       memoryBytes === allowance.memoryBytes &&
       ceilingBytes === allowance.ceilingBytes;
     if (!isKnown) {
       const endBytes = this.isMemoryScarcer(memoryBytes) ? memoryBytes : ceilingBytes;
       const spareBytes = endBytes - this.machine.dataBytes;
-      const packed = packAllowance(allowanceFor(limitBytes, headroomBytes, spareBytes));
-      Object.assign(allowance, { packed, headroomBytes, memoryBytes, ceilingBytes });
+      const packed = packAllowance(allowanceFor(workBytes, headroomBytes, spareBytes));
+      Object.assign(allowance, { packed, workBytes, headroomBytes, memoryBytes, ceilingBytes });
     }
     writeAllowance(record, ENTRY_HEADER_BYTES, allowance.packed);
   }

@@ -12,8 +12,11 @@ const SILENT = -1;
  *  memory. */
 const TOO_SMALL_SHARE = 1 / 3;
 
-type Own = Pick<MemoryBudget, 'dataBytesMax' | 'density' | 'headroomBytes' | 'limitBytes'>;
-type Report = Pick<MemberReport, 'dataBytesMax' | 'headroomBytes'>;
+type Own = Pick<
+  MemoryBudget,
+  'dataBytesMax' | 'density' | 'limitBytes' | 'workBytes' | 'workHeadroomBytes'
+>;
+type Report = Pick<MemberReport, 'dataBytesMax' | 'headroomBytes' | 'workBytes'>;
 
 /**
  * The largest data for which the voters have the memory. Each member reports its own limit
@@ -27,10 +30,12 @@ export class MemoryLimit {
   private readonly own: Own;
   private readonly reports = new MemberReadings();
   private readonly headrooms = new MemberReadings();
+  private readonly workAccounts = new MemberReadings();
   /** When the limit was first needed. A member without a report has been silent since then. */
   private sinceMs: number | null = null;
   private bytes = Number.POSITIVE_INFINITY;
   private headroomBytes = Number.POSITIVE_INFINITY;
+  private workBytes = Number.POSITIVE_INFINITY;
   private validUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(raft: Raft, own: Own) {
@@ -41,12 +46,14 @@ export class MemoryLimit {
   heard(from: NodeId, report: Report, nowMs: number): void {
     this.reports.set(from, report.dataBytesMax, nowMs);
     this.headrooms.set(from, report.headroomBytes, nowMs);
+    this.workAccounts.set(from, report.workBytes, nowMs);
   }
 
   /** Forgets the reports. Members report only to their leader, so old ones may be wrong. */
   leaderChanged(): void {
     this.reports.clear();
     this.headrooms.clear();
+    this.workAccounts.clear();
     this.sinceMs = null;
     this.validUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -61,6 +68,12 @@ export class MemoryLimit {
   headroomAt(nowMs: number): number {
     if (nowMs >= this.validUntilMs) this.findLowest(nowMs);
     return this.headroomBytes;
+  }
+
+  /** The smallest account for work among the same voters. Infinity: no limit. */
+  workAt(nowMs: number): number {
+    if (nowMs >= this.validUntilMs) this.findLowest(nowMs);
+    return this.workBytes;
   }
 
   /**
@@ -84,16 +97,18 @@ export class MemoryLimit {
       (bytes !== SILENT &&
         ofMajority - bytes < TOO_SMALL_SHARE * this.own.limitBytes * this.own.density);
     const voters = [...membership.voters, ...membership.outgoing];
-    const ownHeadroomBytes = Math.max(0, this.own.headroomBytes);
     this.bytes = ofMajority;
     this.headroomBytes = Number.POSITIVE_INFINITY;
+    this.workBytes = Number.POSITIVE_INFINITY;
     this.validUntilMs = nowMs + VALID_MS;
     for (const voter of voters) {
       const bytes = voter === id ? own : limitOf(voter);
       if (!counts(bytes)) continue;
       this.bytes = Math.min(this.bytes, bytes);
-      const headroomBytes = this.headrooms.get(voter)?.value ?? ownHeadroomBytes;
+      const headroomBytes = this.headrooms.get(voter)?.value ?? this.own.workHeadroomBytes;
       this.headroomBytes = Math.min(this.headroomBytes, headroomBytes);
+      const workBytes = this.workAccounts.get(voter)?.value ?? this.own.workBytes;
+      this.workBytes = Math.min(this.workBytes, workBytes);
     }
   }
 }

@@ -109,6 +109,7 @@ function filled(): StateMachine {
     each(15_000, "'RPUSH','list',p..i%9"),
     each(15_000, "'XADD','stream',i,'f',p"),
     each(15_000, "'SET',p..i,1"),
+    each(3000, "'HSET','hash'..i%600+1,math.ceil(i/600),p:rep(4)"),
     each(8, "'SETRANGE','long'..i,1e6,'x'"),
     'SETRANGE longest 4000000 x',
     'SETRANGE text 4000 x',
@@ -150,9 +151,12 @@ const TOO_MUCH: Readonly<Record<string, string>> = {
   ZUNIONSTORE: 'ZUNIONSTORE new 2 zset set',
   SORT: 'SORT list ALPHA STORE new',
   LCS: 'LCS text text',
-  LREM: `LREM list 0 ${MEMBER}1`,
-  ZREMRANGEBYRANK: 'ZREMRANGEBYRANK zset 0 4000',
-  HDEL: `HDEL hash ${words(5000, String)}`,
+  'LREM in a script': script(`redis.call('LREM','list',0,'${MEMBER}1')`),
+  'ZREMRANGEBYRANK in a transaction': transaction(1, () => 'ZREMRANGEBYRANK zset 0 4000'),
+  'HDEL in a transaction': transaction(1, () => `HDEL hash ${words(5000, String)}`),
+  'the same change in many hashes': script(
+    "for i=1,600 do for j=1,5 do redis.call('HSET','hash'..i,j,('n'):rep(1600)) end end",
+  ),
 };
 
 const FITTING: Readonly<Record<string, string>> = {
@@ -169,6 +173,17 @@ const FITTING: Readonly<Record<string, string>> = {
   'renaming a large collection': 'TRANSACTION 3 RENAME hash moved 3 RENAME moved hash 3 SET a 1',
   'reading a whole stream by pages': 'XREADGROUP GROUP g c STREAMS stream >',
   'acknowledging in order': script("for i=1,15e3 do redis.call('XACK','stream','g',i) end"),
+  'changing the same scores again': transaction(
+    1000,
+    (at) => `ZINCRBY zset 1 ${MEMBER}${1 + (at % 20)}`,
+  ),
+  'counting in a large hash': script("for i=1,3e3 do redis.call('HINCRBY','hash','n'..i%20,1) end"),
+  'a plain ZREMRANGEBYSCORE': 'ZREMRANGEBYSCORE zset -inf 4000',
+  'a plain ZREMRANGEBYRANK': 'ZREMRANGEBYRANK zset 0 3000',
+  'a plain ZPOPMIN': 'ZPOPMIN zset 3000',
+  'a plain LREM': `LREM list 0 ${MEMBER}1`,
+  'a plain HDEL': `HDEL hash ${words(5000, String)}`,
+  'a plain SPOP': 'SPOP set 3000',
   'popping many jobs': script("for i=1,1e4 do redis.call('LPOP','list') end"),
   'trimming a stream': 'XTRIM stream MAXLEN 10',
   'emptying a sorted set': 'ZREMRANGEBYRANK zset 0 -1',

@@ -269,7 +269,8 @@ describe("the limit in a leader's entries", () => {
     return new MemoryLimit({ status } as unknown as Raft, {
       dataBytesMax: 500,
       density: 1,
-      headroomBytes: 90,
+      workHeadroomBytes: 90,
+      workBytes: 20,
       limitBytes: 600,
     });
   }
@@ -289,10 +290,11 @@ describe("the limit in a leader's entries", () => {
   it('comes with the lowest headroom of the voters that count', () => {
     const limit = leader();
     assert.equal(limit.headroomAt(0), 90, 'a member without a report counts like the leader');
-    limit.heard(second, { dataBytesMax: 500, headroomBytes: 70 }, 0);
-    limit.heard(third, { dataBytesMax: 100, headroomBytes: 5 }, 0);
-    limit.heard(nodeId(4), { dataBytesMax: 500, headroomBytes: 1 }, 0);
+    limit.heard(second, { dataBytesMax: 500, headroomBytes: 70, workBytes: 15 }, 0);
+    limit.heard(third, { dataBytesMax: 100, headroomBytes: 5, workBytes: 4 }, 0);
+    limit.heard(nodeId(4), { dataBytesMax: 500, headroomBytes: 1, workBytes: 1 }, 0);
     assert.equal(limit.headroomAt(100), 70, 'a far smaller voter and a learner do not count');
+    assert.equal(limit.workAt(100), 15);
     limit.heard(third, { ...NO_REPORT, dataBytesMax: 500 }, 2000);
     assert.equal(limit.headroomAt(2000), 90, 'nor does a silent voter, or one of an older build');
   });

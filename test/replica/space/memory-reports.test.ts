@@ -36,7 +36,8 @@ test("a leader doesn't count on the memory of a member that has never answered i
   const limit = new MemoryLimit({ status } as unknown as Raft, {
     dataBytesMax: 500,
     density: 1,
-    headroomBytes: 90,
+    workHeadroomBytes: 90,
+    workBytes: 20,
     limitBytes: 700,
   });
   limit.heard(small, { ...NO_REPORT, dataBytesMax: 100 }, 5000);

@@ -53,6 +53,25 @@ describe('the allowance for work', () => {
     for (const node of world.nodes) assert.equal(node.machine.revision, 2);
   });
 
+  it('is assured of the account of the smallest voter, whatever the leader has', () => {
+    const { world, leader, extras, client } = start(512, 512, 512);
+    (leader.memory as SimMemory).limit = 8192 * MIB;
+    extras.fill((11 / 12) * 512 - 48 - 1);
+    world.run(1000);
+    assert.match(client.ask(...holding(20)), /^-OOM the script needs more than/);
+    assert.equal(client.ask(...holding(15)), ':1');
+  });
+
+  it("doesn't fall with garbage or a passing load while the data leaves room", () => {
+    const { world, extras, client } = start(256, 256, 256);
+    client.ask('SETRANGE', 'k', '100000', 'x');
+    extras.fill(180);
+    for (const { memory } of world.nodes) memory!.allocatedBytes = memory!.residentBytes;
+    world.run(1000);
+    assert.equal(client.ask(...holding(20)), ':1');
+    assert.ok(client.ask('MGET', ...Array<string>(50).fill('k')).length > 5e6);
+  });
+
   it('counts the data that the entries before it add', { skip: slow }, () => {
     const { world, client } = start(256);
     assert.equal(client.ask(...holding(100)), ':1');
