@@ -56,7 +56,7 @@ export abstract class Ledger<Client extends Holder> {
   }
 
   /** The part of `bytesMax` that the process has at the moment. */
-  protected get roomBytes(): number {
+  get roomBytes(): number {
     return this.bytesMax;
   }
 

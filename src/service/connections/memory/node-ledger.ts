@@ -80,13 +80,13 @@ export class NodeLedger extends Ledger<ClientConnection> {
     return Math.min(clientsBytesMax, Math.max(2 * entryBytesMax, this.memory.clientsBytesMax));
   }
 
-  protected override get roomBytes(): number {
+  override get roomBytes(): number {
     const { clientsBytesMax, headroomBytes } = this.memory;
     const possibleBytes = Math.min(
       clientsBytesMax - this.objectBytes,
       this.usedBytes + headroomBytes,
     );
-    return Math.min(this.bytesMax, Math.max(2 * this.limits.entryBytesMax, possibleBytes));
+    return Math.min(this.bytesMax, Math.max(this.limits.entryBytesMax, possibleBytes));
   }
 
   /** `clientOutputBytesMax`, lowered in the same proportion. */
@@ -98,9 +98,12 @@ export class NodeLedger extends Ledger<ClientConnection> {
     return this.objects.bytes + this.args.bytes;
   }
 
+  /** Their share, or as little as half of it if the process has no headroom. */
   private get objectBytesMax(): number {
-    const shareBytes = OBJECTS_SHARE * this.memory.clientsBytesMax;
-    return Math.min(this.heapBytesMax, Math.max(2 * this.limits.entryBytesMax, shareBytes));
+    const { clientsBytesMax, headroomBytes } = this.memory;
+    const shareBytes = OBJECTS_SHARE * clientsBytesMax;
+    const possibleBytes = Math.max(shareBytes / 2, this.objects.bytes + headroomBytes);
+    return Math.min(this.heapBytesMax, shareBytes, possibleBytes);
   }
 
   /** Whether the client's transaction must wait before it grows. */
@@ -183,11 +186,11 @@ export class NodeLedger extends Ledger<ClientConnection> {
     const { objects } = this;
     const excessBytes = objects.bytes - this.objectBytesMax;
     if (excessBytes <= 0) return false;
-    // One transaction may grow for as long as the process can.
+    // One transaction may grow to the length of an entry, and beyond that for as long as the process can.
     const client = objects.greediest!;
     const { heldBytes, isQueueing } = client.transaction;
-    const mayGrow =
-      isQueueing && objects.idleMsOf(client) < STUCK_MS && this.memory.headroomBytes > 0;
+    const hasRoom = this.memory.headroomBytes > 0 || heldBytes <= 2 * this.limits.entryBytesMax;
+    const mayGrow = isQueueing && hasRoom && objects.idleMsOf(client) < STUCK_MS;
     return objects.bytes > this.heapBytesMax || excessBytes > (mayGrow ? heldBytes : 0);
   }
 

@@ -16,7 +16,10 @@ interface Connection extends Holder {
   shed(): void;
 }
 
-type Memory = Pick<Ledger<Connection>, 'bytesMax' | 'checkLater' | 'idleMsOf' | 'usedBytes'>;
+type Memory = Pick<
+  Ledger<Connection>,
+  'bytesMax' | 'checkLater' | 'idleMsOf' | 'roomBytes' | 'usedBytes'
+>;
 
 /** The share of `clientsBytesMax` that the backlog of one client may take. */
 const BACKLOG_SHARE = 1 / 4;
@@ -81,7 +84,7 @@ export class ReadAhead {
     return (
       connection.permissions !== null &&
       this.reservedBytes - this.reservedBy(connection) <= this.bytesMax + TRANSFER_BYTES &&
-      this.ledger.usedBytes <= CROWDED_SHARE * this.ledger.bytesMax
+      this.ledger.usedBytes <= CROWDED_SHARE * this.ledger.roomBytes
     );
   }
 
