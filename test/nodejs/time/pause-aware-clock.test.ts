@@ -50,7 +50,7 @@ describe('a command of a client in a process that is held up', () => {
     sockets.push(socket);
     socket.on('data', (chunk) => {
       const text = chunk.toString('latin1');
-      if (text.includes('CAPA')) socket.write('+OK\r\n');
+      for (const _ of text.matchAll(/CAPA/g)) socket.write('+OK\r\n');
       if (text.includes('MYID')) socket.write(`$40\r\n${'1'.repeat(40)}\r\n`);
       if (text.includes('HELLO')) socket.write('*0\r\n');
       if (text.includes('PING')) socket.write('+PONG\r\n');

@@ -25,9 +25,8 @@ const claimedBy = ({ gateway, identity }: Addressed): Address | null =>
 
 /** A program on its gateway's machine has a loopback address, so it is shown with the gateway's host. A
  *  program at a Unix socket has no port either, so its client id serves as the port. */
-export function addressOf(client: Addressed): Address {
+export function addressOf(client: Addressed, program: Address | null = claimedBy(client)): Address {
   const { gateway, remote } = client;
-  const program = claimedBy(client);
   if (program === null) return remote;
   if (program.host === UNIX_HOST)
     return { host: `${UNIX_HOST}@${remote.host}`, port: gateway!.clientId };
@@ -47,7 +46,10 @@ export const hasAddress = (caller: Addressed, client: Addressed, address: string
 /** The program to which a connection belongs. */
 export function programOf(client: Named, gateways: Pick<Gateways, 'nameAt'>): Program {
   const { gateway, identity, settings, remote } = client;
-  const { host, port } = addressOf(client);
+  // A program with a wrong password must be found too. Without a login, it can name only its own machine.
+  const claimed = gateway?.program ?? null;
+  const isLocal = claimed !== null && (claimed.host === UNIX_HOST || LOOPBACK.test(claimed.host));
+  const { host, port } = addressOf(client, isLocal ? claimed : claimedBy(client));
   return {
     user: client.isInternal ? '' : identity.name,
     name: settings.name || (settings.libraryName && `(${settings.libraryName})`),
