@@ -7,6 +7,7 @@ import type { NodeParts } from '../../../src/service/caller/client.ts';
 import { Transaction } from '../../../src/service/caller/transaction.ts';
 import { list } from '../../../src/service/commands/client-commands.ts';
 import type { ClientConnection } from '../../../src/service/connections/client-connection.ts';
+import { Gateways } from '../../../src/service/gateway/gateways.ts';
 import { Subscribed } from '../../../src/service/messages/subscribed.ts';
 import {
   type Deferred,
@@ -66,7 +67,8 @@ test('CLIENT LIST makes some hundred lines in each turn', () => {
     transaction: new Transaction(),
     subscribed: new Subscribed(),
     identity: { name: 'default' },
-    output: { sentBytes: 0 },
+    output: { sentBytes: 0, unsentBytes: 0, writer: { length: 0 } },
+    gateway: null,
     remote: { host: 'h', port: 1 },
     protocol: 2,
     activity: { connectedMs: 0 },
@@ -76,7 +78,13 @@ test('CLIENT LIST makes some hundred lines in each turn', () => {
     Array.from({ length: 1100 }, (_, id) => ({ ...client, id }) as unknown as ClientConnection),
   );
   const address = { host: 'n1', port: 7001 };
-  const clients = { connections, address, now: () => 0, limits: defaultLimits };
+  const clients = {
+    connections,
+    address,
+    now: () => 0,
+    limits: defaultLimits,
+    gateways: new Gateways(),
+  };
   const words = ['CLIENT', 'LIST'].map(bytesOf);
   const [first] = connections;
   const answer = list(first!, clients as unknown as NodeParts, words);
