@@ -44,23 +44,26 @@ const withSmallHeap = (run: (cluster: Cluster) => Promise<void>) =>
     assert.equal(cluster.exits.size, 0);
   });
 
-describe('a node disconnects clients before they fill its heap with', () => {
+describe('a node stops clients before they fill its heap with', () => {
   for (const [kind, [clients, requests]] of Object.entries(floods)) {
     test(kind, () =>
       withSmallHeap(async (cluster) => {
         const modest = await opened(cluster);
         modest.write(request('BLPOP', 'jobs', '0'));
         const sockets: Socket[] = [];
+        let isRefused = false;
         try {
           while (sockets.length < clients) {
             const socket = await opened(cluster);
+            socket.on('data', (chunk) => (isRefused ||= chunk.includes('-OOM ')));
             sockets.push(socket);
             await new Promise((done) => socket.write(Buffer.concat(requests()), done));
             assert.equal((await cluster.ask('n1', 'SET', 'k', 'v')).text, 'OK');
           }
           await until(
-            async () => /"event":"client-memory".*"memory":"heap"/.exec(cluster.log('n1')),
-            () => 'the warning',
+            async () =>
+              isRefused || /"event":"client-memory".*"memory":"heap"/.test(cluster.log('n1')),
+            () => 'a refusal or the warning',
           );
           const [[reply]] = await Promise.all([
             once(modest, 'data'),
@@ -75,11 +78,12 @@ describe('a node disconnects clients before they fill its heap with', () => {
   }
 });
 
-test('a client is disconnected in the middle of one command that would fill the heap', () =>
+test('one command that would fill the heap is refused', () =>
   withSmallHeap(async (cluster) => {
     const socket = await opened(cluster);
     socket.write(request('PSUBSCRIBE', ...names(60_000)));
-    await new Promise((done) => socket.on('close', done));
+    assert.match(String((await once(socket, 'data'))[0]), /^-OOM /);
+    socket.destroy();
     assert.equal((await cluster.ask('n1', 'PUBSUB', 'NUMPAT')).text, '0');
   }));
 
