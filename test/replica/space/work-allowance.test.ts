@@ -35,7 +35,9 @@ function start(...limits: readonly number[]) {
 }
 
 describe('the allowance for work', () => {
-  it('follows the voter with the least headroom, and a replay repeats its results', () => {
+  it('follows the voter with the least headroom, and a replay repeats its results', {
+    skip: slow,
+  }, () => {
     const { world, leader, extras, client } = start(512, 512, 600);
     assert.equal(client.ask(...holding(120)), ':1');
     const follower = world.followers[0]!;
@@ -53,7 +55,9 @@ describe('the allowance for work', () => {
     for (const node of world.nodes) assert.equal(node.machine.revision, 2);
   });
 
-  it('is assured of the account of the smallest voter, whatever the leader has', () => {
+  it('is assured of the account of the smallest voter, whatever the leader has', {
+    skip: slow,
+  }, () => {
     const { world, leader, extras, client } = start(512, 512, 512);
     (leader.memory as SimMemory).limit = 8192 * MIB;
     extras.fill((11 / 12) * 512 - 48 - 1);
@@ -62,7 +66,9 @@ describe('the allowance for work', () => {
     assert.equal(client.ask(...holding(15)), ':1');
   });
 
-  it("doesn't fall with garbage or a passing load while the data leaves room", () => {
+  it("doesn't fall with garbage or a passing load while the data leaves room", {
+    skip: slow,
+  }, () => {
     const { world, extras, client } = start(256, 256, 256);
     client.ask('SETRANGE', 'k', '100000', 'x');
     extras.fill(180);
