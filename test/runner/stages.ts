@@ -48,6 +48,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/client/held-keys',
       'real/gateway/neighbours',
       'real/gateway/overload',
+      'real/gateway/short-timeouts',
       'real/gateway/slow-commands',
       'real/gateway/subscribers/burst',
       'real/gateway/subscribers/crowd',

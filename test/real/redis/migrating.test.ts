@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { it } from 'node:test';
 import { missingTool } from '../../tools.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, withCluster } from '../cluster.ts';
 import { GuidePage } from '../guide-page.ts';
 import { reservePorts } from '../ports.ts';
+import { production } from '../profile.ts';
 import { DKVS, Program } from '../program.ts';
+import { RawLink } from '../raw-link.ts';
 import { RedisServer } from './redis-server.ts';
 
 const page = new GuidePage('docs/from-redis/migrating.md');
@@ -70,4 +72,24 @@ it('the page "Migrating" brings data from Redis, and back', {
   await follow('Move back to Redis');
   assert.deepEqual((await redis.ask(READS)).map(String), before.map(String));
   assert.deepEqual(page.left, []);
+});
+
+it('the flag and the permission on that page together let a program clear only its cache', () => {
+  const [, flag] = /`(--allow-flushdb \d)`/.exec(page.text)!;
+  const [, grant] = /`(ACL SETUSER app .*?)`/.exec(page.text)!;
+  const options = { size: 1, profile: production(), flags: () => flag!.split(' ') };
+  return withCluster(options, async (cluster) => {
+    await cluster.startGateway();
+    const app = new RawLink(await cluster.atGateway().dial());
+    const flush = async (database: string) =>
+      `${(await app.ask([['SELECT', database], ['FLUSHDB']]))[1]}`;
+    try {
+      assert.match(await flush('1'), /^-NOPERM /);
+      await cluster.client.command(grant!.split(' '));
+      assert.equal(await flush('1'), '+OK\r\n');
+      assert.match(await flush('0'), /FLUSHDB is not allowed in database 0/);
+    } finally {
+      app.close();
+    }
+  });
 });
