@@ -5,6 +5,7 @@
 
 /** By the old place, as a page below docs/ with an optional anchor: the new place. */
 export const MOVED = {
+  'internals/client#updates-with-a-schema': 'reference/client#updates-with-a-schema',
   'operating/older-versions': 'operating/versions#upgrade-from-before-016',
   'operating/security#new-clusters': 'operating/security#closed-clusters',
   'operating/versions#upgrade-from-010-or-earlier': 'operating/versions#upgrade-from-before-016',
@@ -14,6 +15,9 @@ export const MOVED = {
   'operating/versions#upgrade-to-015': 'operating/versions#upgrade-from-before-016',
   'operating/versions#upgrade-to-016': 'operating/versions#upgrade-from-before-016',
   'operating/versions#while-older-members-remain': 'operating/versions#upgrade-from-before-016',
+  'reference/command-line#the-prompt': 'reference/command-line#dkvs-prompt',
+  'reference/command-rules#when-reads-stop-finding-an-expired-key':
+    'building/read-consistency#expired-keys',
 };
 
 /**

@@ -68,28 +68,26 @@ function section({ name, summary, usage, description, examples, options }) {
     prose(summary),
     code(`dkvs ${name} ${usage}`.trimEnd()),
     blocksOf(description),
-    flags(options),
+    flags(options, ['cluster', 'join', 'serve'].includes(name)),
     textBlock(examples),
   );
 }
 
 /** A table of the command's own flags. Those that settings.md explains are only named. */
-function flags(options) {
-  const [shared, heading] =
-    options.length > 0 && serveOptions.every((spec) => options.includes(spec))
-      ? [serveOptions, 'nodes']
-      : [clientOptions, 'clients'];
-  const own = options.filter((spec) => !shared.includes(spec));
-  const names = options
-    .filter((spec) => shared.includes(spec))
-    .map(({ name }) => code(`--${name}`));
-  const rows = own.map((spec) => [usageOf(spec), defaultOf(spec), prose(spec.summary)]);
-  return [
-    rows.length === 0 ? '' : table(['flag', 'default', 'meaning'], rows),
-    names.length === 0
-      ? ''
-      : `[Settings of ${heading}](settings.md#${heading}): ${names.join(', ')}.`,
-  ];
+function flags(options, runsNodes) {
+  const headingOf = (spec) => {
+    if (runsNodes && serveOptions.includes(spec)) return 'nodes';
+    return clientOptions.includes(spec) ? 'clients' : null;
+  };
+  const below = Map.groupBy(options, headingOf);
+  const rows = below
+    .get(null)
+    ?.map((spec) => [usageOf(spec), defaultOf(spec), prose(spec.summary)]);
+  const named = ['nodes', 'clients'].flatMap((heading) => {
+    const names = below.get(heading)?.map(({ name }) => code(`--${name}`));
+    return names ? `[Settings of ${heading}](settings.md#${heading}): ${names.join(', ')}.` : [];
+  });
+  return [rows ? table(['flag', 'default', 'meaning'], rows) : '', ...named];
 }
 
 /** Makes paragraphs of lines that were wrapped for a terminal. Indented lines are tables, and keep their form. */

@@ -62,6 +62,12 @@ export function commandParts(commands) {
   return { own: links(own), commands: paragraphs(sections) };
 }
 
+/** Whether an example says more than the syntax: it shows keywords, or operands such as `(5` and `-1`. */
+const needsExample = (spec) =>
+  isOwn(spec) ||
+  /[A-Z]{2}/.test(spec.syntax.slice(spec.name.length)) ||
+  spec.examples.some((words) => /[([+~*'"]| -\d/.test(words));
+
 /** Each command has a heading, by which the search of the site finds it. */
 function section(name, spec) {
   const heading = `### ${wordsOf(name)}`;
@@ -75,7 +81,9 @@ function section(name, spec) {
   const { syntax, summary, remark, notes, examples } = spec;
   const facts = [
     notes.length > 0 && prose(notes.join(' ')),
-    examples.length > 0 && `Example: ${examples.map((words) => code(`dkvs ${words}`)).join(', ')}`,
+    examples.length > 0 &&
+      needsExample(spec) &&
+      `Example: ${examples.map((words) => code(`dkvs ${words}`)).join(', ')}`,
     `ACL categories: ${aclCategories(spec)
       .map((category) => code(`@${category}`))
       .join(' ')}`,

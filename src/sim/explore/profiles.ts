@@ -1,8 +1,8 @@
 import { ANY, type Bounds } from './bounds.ts';
 
 // One search of everything would never end, so each profile allows only what one part of Raft needs.
-// Where nodes are interchangeable, only one of them is a candidate. The manual lists these bounds
-// (docs/internals/exhaustive-search.md), and a test compares them.
+// Where nodes are interchangeable, only one of them is a candidate. A table lists these bounds
+// (test/sim/explore/bounds.md), and a test compares them.
 
 export interface Profile {
   /** For CI, which demands a complete search. */
