@@ -7,8 +7,9 @@ import { syntaxParts } from './syntax-parts.ts';
 
 /** The note on flags and data in the help of commands whose arguments can have any value. */
 const FLAGS_AND_DATA =
-  'Flags can stand anywhere. If the command would otherwise lack an argument, a word that looks like ' +
-  'a flag is data: `dkvs set k --json` stores --json. After `--`, every word is data: use it in scripts.';
+  'Flags can stand anywhere but inside a list of arguments. If the command would otherwise lack an ' +
+  'argument, a word that looks like a flag is data: `dkvs set k --json` stores --json. After `--`, ' +
+  'every word is data: use it in scripts.';
 
 const groups: Record<CliCommand['group'], string> = {
   cluster: 'Clusters',
