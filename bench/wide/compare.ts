@@ -2,6 +2,10 @@ import type { Cost } from './rows.ts';
 import type { Side } from './sides.ts';
 import { byTurns, type Effort, type Job } from './turns.ts';
 
+/** The costs of one request, from those of a run that has several. */
+export const perRequest = (costs: readonly Cost[], requests: number): Cost[] =>
+  costs.map((cost) => (typeof cost === 'number' ? cost / requests : cost));
+
 /**
  * Measures the job of each side by turns. A side whose job fails has no figure.
  * @param prepare makes the job; it is called for Redis first

@@ -64,13 +64,15 @@ export function reportOf(rows: readonly Row[], heading: readonly string[]): Repo
 }
 
 function summaryOf(rows: readonly Row[], builds: readonly string[]): string[] {
-  const lines = [...Map.groupBy(rows, (row): Group => row.group)].flatMap(([group, ofGroup]) =>
+  const groups = [...Map.groupBy(rows, (row): Group => row.group), ['all', rows] as const];
+  const lines = groups.flatMap(([group, ofGroup]) =>
     builds.flatMap((name, build) => {
       const ratios = ofGroup.map((row) => ratioOf(row, build)).filter((ratio) => ratio !== null);
       if (ratios.length === 0) return [];
       const figures = [median(ratios), percentile(ratios, 90), Math.max(...ratios)].map(figure);
-      const above = ratios.filter((ratio) => ratio > AIMS[group]).length;
-      return [[`${group}, ${name}`, `${ratios.length}`, ...figures, `${AIMS[group]}`, `${above}`]];
+      const above = ofGroup.filter((row) => (ratioOf(row, build) ?? 0) > AIMS[row.group]).length;
+      const aim = group === 'all' ? '' : `${AIMS[group]}`;
+      return [[`${group}, ${name}`, `${ratios.length}`, ...figures, aim, `${above}`]];
     }),
   );
   return table(['ratios', 'cases', 'median', '90th percentile', 'worst', 'aim', 'above'], lines);

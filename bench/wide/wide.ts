@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { CliError, ExitCode, usageError } from '../../src/nodejs/exit.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import type { Report } from '../runner/report.ts';
@@ -11,7 +12,7 @@ import type { Plan, Row } from './rows.ts';
 import { Side } from './sides.ts';
 import { measureTools } from './tools/measure-tools.ts';
 
-const WARM_UP_ROUNDS = 30;
+const WARM_UP_ROUNDS = 20;
 
 export const wide: Benchmark = {
   name: 'wide',
@@ -20,11 +21,12 @@ export const wide: Benchmark = {
     text('only', 'PATTERN', 'only the cases whose lines match this regular expression'),
     count('seed', 'N', 'decides the sizes, the values and the sample', 1),
     text('variants', 'all|sample', 'sizes, forms and entrances of each case', 'all'),
-    count('effort', 'MS', 'CPU time of one measurement; the warm-up grows with it', 20),
+    count('share', 'PERCENT', 'of the cases, drawn by the seed', 100),
+    count('effort', 'MS', 'CPU time of one measurement; the warm-up grows with it', 30),
     count('rounds', 'N', 'measurements of each side that count', 3),
     text('against', 'COMMIT', 'also measure this commit, or the built checkout in this directory'),
   ],
-  quick: { variants: 'sample', effort: '6' },
+  quick: { variants: 'sample', effort: '8' },
   examples: [
     "--only '^node: pipelined, large, Z' --effort 100",
     "--only '^(library|tool)' --against HEAD~5",
@@ -62,17 +64,20 @@ function planOf({ settings, progress }: BenchContext, rows: Row[]): Plan {
     settings.count('effort', 1, 60_000),
     settings.count('rounds', 1, 1000),
   ];
+  const [seed, share] = [settings.count('seed', 0, 2 ** 32), settings.count('share', 1, 100)];
+  const isDrawn = (name: string): boolean =>
+    hash('sha1', `${seed} ${name}`, 'buffer').readUInt32BE() % 100 < share;
   return {
-    seed: settings.count('seed', 0, 2 ** 32),
+    seed,
     effort: {
       roundMs,
       rounds,
       extraRoundsMax: rounds,
       warmUpMs: WARM_UP_ROUNDS * roundMs,
-      runsMax: 4 * Math.ceil(1.25 * roundMs),
+      runsMax: 4 * roundMs,
     },
     isSample: variants === 'sample',
-    includes: (group, title) => only.test(`${group}: ${title}`),
+    includes: (group, title) => only.test(`${group}: ${title}`) && isDrawn(`${group}: ${title}`),
     add(group, title, [theirs, ...ours]) {
       const row = { group, title, theirs: theirs!, ours };
       rows.push(row);

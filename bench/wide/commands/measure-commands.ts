@@ -1,6 +1,6 @@
 import { Prng } from '../../../src/base/prng.ts';
 import { type RequestWords, sizeOfWords } from '../../../src/protocol/resp/request-writer.ts';
-import { compare } from '../compare.ts';
+import { compare, perRequest } from '../compare.ts';
 import { Inputs, type Size } from '../inputs.ts';
 import type { Cost, Plan } from '../rows.ts';
 import { ENTRANCES, type Entrance, type Side } from '../sides.ts';
@@ -17,8 +17,9 @@ const PIPELINE = { requests: 512, bytes: 1_000_000, redisUs: 1000 } as const;
 const REPLY_TOLERANCE = { factor: 1.2, bytes: 8 } as const;
 /** A pipeline has many requests, so fewer runs of it fill a round. */
 const RUNS_PER_PIPELINE = 4;
-/** The code that all commands share is compiled before the first case. */
-const WARM_UP = { commands: 'SET a {value}; GET a; INCR n; HSET h {i} x', requests: 4096 } as const;
+/** The code that all commands share is compiled before the first case. Much of it runs once for each sync,
+ *  and needs about 10,000 single commands. */
+const WARM_UP = { commands: 'SET a {value}; GET a; INCR n; HSET h {i} x', requests: 5120 } as const;
 /** A scene's requests share few syncs, so it needs more time for as many of them. */
 const SCENE_WARM_UPS = 4;
 const SMALL: Size = { name: 'small', elements: 10, bytes: 100 };
@@ -85,7 +86,7 @@ async function warmUp(side: Side, entrance: Entrance, form: Form): Promise<void>
   const link = await side.connect(entrance);
   const next = requestsOf(WARM_UP.commands, new Inputs(SMALL, 0));
   await link.ask([PREPARATION]);
-  const batches = WARM_UP.requests / PIPELINE.requests / (form === 'alone' ? 8 : 1);
+  const batches = WARM_UP.requests / PIPELINE.requests / (form === 'alone' ? 2 : 1);
   for (let i = 0; i < batches; i++) await SEND[form](link, times(PIPELINE.requests, next));
   side.disconnect();
 }
@@ -124,8 +125,8 @@ async function measureCase(
   inputs: Inputs,
 ): Promise<Cost[]> {
   /** The first side decides both. */
-  let expected: { readonly replyBytes: number; readonly depth: number } | null = null;
-  return await compare(sides, effort, async (side) => {
+  let expected = null as { readonly replyBytes: number; readonly depth: number } | null;
+  const costs = await compare(sides, effort, async (side) => {
     const commands = side.checkout === null ? (one.redis ?? one.commands) : one.commands;
     const next = requestsOf(commands, inputs);
     const link = await side.connect(entrance);
@@ -143,8 +144,9 @@ async function measureCase(
     };
     if (one.repliesDiffer !== true) checkLength(replyBytes, expected.replyBytes);
     const { depth } = expected;
-    return async (batches) => (await costOf(batches, depth)) / depth;
+    return (batches) => costOf(batches, depth);
   });
+  return perRequest(costs, expected?.depth ?? 1);
 }
 
 /** How many requests a pipeline has. @param costOf measures a pipeline at Redis */
@@ -176,14 +178,13 @@ async function measureScene(
 ): Promise<Cost[]> {
   const { value } = new Inputs(SMALL, plan.seed);
   const effort = { ...plan.effort, warmUpMs: SCENE_WARM_UPS * plan.effort.warmUpMs };
-  return await compare(sides, effort, async (side) => {
+  const costs = await compare(sides, effort, async (side) => {
     await side.fill([]);
     const job = await scene.prepare(() => side.connect(entrance), value);
-    return async (runs) => {
-      const costUs = await side.costOf(entrance, async () => {
+    return (runs) =>
+      side.costOf(entrance, async () => {
         for (let i = 0; i < runs; i++) await job();
       });
-      return costUs / scene.requests;
-    };
   });
+  return perRequest(costs, scene.requests);
 }

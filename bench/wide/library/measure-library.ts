@@ -6,7 +6,7 @@ import type { RequestWords } from '../../../src/protocol/resp/request-writer.ts'
 import { USER } from '../../servers/cluster.ts';
 import { addressAt } from '../../servers/local-cluster.ts';
 import { times } from '../commands/case.ts';
-import { compare } from '../compare.ts';
+import { compare, perRequest } from '../compare.ts';
 import { Inputs, type Size } from '../inputs.ts';
 import type { Plan } from '../rows.ts';
 import type { Side } from '../sides.ts';
@@ -78,10 +78,10 @@ export async function measureLibrary(sides: readonly Side[], plan: Plan): Promis
           }),
         );
         const { user, system } = process.cpuUsage(before);
-        return (user + system) / calls.length;
+        return user + system;
       };
     });
-    plan.add('library', title, costs);
+    plan.add('library', title, perRequest(costs, calls.length));
   }
 }
 

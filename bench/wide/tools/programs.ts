@@ -7,6 +7,8 @@ import { ended } from '../../servers/redis.ts';
 
 const POLL_MS = 20;
 const PATIENCE_MS = 120_000;
+/** Bash takes the socket that Node.js gives it for a remote login, and would run `~/.bashrc`. */
+const BASH_FLAGS = ['--norc', '-c'] as const;
 
 /** Where a line of the shell runs. */
 export interface Shell {
@@ -21,9 +23,11 @@ export interface Shell {
  */
 export async function costOfLine(line: string, shell: Shell): Promise<number> {
   const script = `set -e; { ${line}; } > /dev/null; LC_ALL=C; times`;
-  const { stdout } = await promisify(execFile)('bash', ['-c', script], shell).catch((error) => {
-    throw new Error(error.stderr || `exit code ${error.code}`);
-  });
+  const { stdout } = await promisify(execFile)('bash', [...BASH_FLAGS, script], shell).catch(
+    (error) => {
+      throw new Error(error.stderr || `exit code ${error.code}`);
+    },
+  );
   const children = stdout
     .trim()
     .split('\n')[1]!
@@ -41,7 +45,7 @@ export async function costUntil(
   shell: Shell,
   isDone: (lines: number) => Promise<boolean>,
 ): Promise<number> {
-  const child = spawn('bash', ['-c', `exec ${line}`], {
+  const child = spawn('bash', [...BASH_FLAGS, `exec ${line}`], {
     ...shell,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
