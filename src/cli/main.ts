@@ -98,7 +98,7 @@ async function callOf(
   table: CommandTable,
 ): Promise<Call | string> {
   const texts = argv.map(argumentText);
-  const at = isFlag(texts[0]) ? commandPosition(texts, await table.all(), NAMELESS) : 0;
+  const at = isFlag(texts[0]) ? await commandPosition(texts, table, NAMELESS) : 0;
   const [name, topic] = texts.slice(at);
   const isShortHelp = name === '-h' && connectHint(texts) === '';
   if (isShortHelp || (texts[0] === '--help' && !(await isCommand(name, table)))) {
@@ -170,7 +170,8 @@ async function find(name: string, table: CommandTable, next?: string): Promise<C
 
 /** Refuses a flag that no command has. Otherwise its value would be reported as an unknown command. */
 async function checkFlagsExist(words: readonly string[], table: CommandTable): Promise<void> {
-  if (words.length === 0) return;
+  const own = await table.find(NAMELESS);
+  if (firstUnknownFlag(words, allOptions(own === undefined ? [] : [own])) === undefined) return;
   const specs = allOptions(await table.all());
   const unknown = firstUnknownFlag(words, specs);
   if (unknown === undefined) return;

@@ -90,6 +90,23 @@ describe('flags before the command', () => {
     }
   });
 
+  it('load no other command, unless one of them is unknown', async () => {
+    const quiet = tableOf(commands.map((command) => ({ ...command, run: async () => 0 })));
+    const loadsAll = async (...argv: string[]): Promise<boolean> => {
+      let isLoaded = false;
+      const all = () => {
+        isLoaded = true;
+        return quiet.all();
+      };
+      await main(argv, new FakeIo(), { ...quiet, all });
+      return isLoaded;
+    };
+    assert.equal(await loadsAll('--connect', 'db:7001', '--json', 'get', 'status'), false);
+    assert.equal(await loadsAll('--user', 'import', 'status'), false);
+    assert.equal(await loadsAll('--connect', 'db:7001'), false);
+    assert.equal(await loadsAll('--conect', 'db:7001', 'get', 'a'), true);
+  });
+
   it('leave help and the version within reach', async () => {
     for (const argv of [['help'], ['help', 'serve'], ['version'], ['--version'], ['-h']])
       assert.deepEqual(await runDkvs(['--raw', '--timeout', '1s', ...argv]), await runDkvs(argv));

@@ -1,6 +1,7 @@
 import type { OptionSpec } from '../../nodejs/settings/options.ts';
 import { commonOptions } from '../../nodejs/settings/settings.ts';
 import type { CliCommand } from '../command.ts';
+import type { CommandTable } from '../commands.ts';
 import { refusedPasswordFlag } from '../login/password-flag.ts';
 import { takesNextArgument } from './arguments.ts';
 
@@ -12,26 +13,47 @@ import { takesNextArgument } from './arguments.ts';
  * @returns the position of the name; at least `words.length` if there are only flags
  * @throws CliError for a flag with a password
  */
-export function commandPosition(
+export async function commandPosition(
   words: readonly string[],
-  all: readonly CliCommand[],
+  table: CommandTable,
   nameless: string,
-): number {
-  const names = [nameless, ...words.map((word) => word.toLowerCase())];
-  const [best] = all
-    .filter(({ name }) => names.includes(name))
-    .map((command) => ({ name: command.name, ...skipFlags(words, command, all) }))
-    .filter(({ name, at, lacking }) =>
-      at < words.length ? words[at]!.toLowerCase() === name : name === nameless && lacking === 0,
-    )
-    .sort((one, other) => one.lacking - other.lacking || one.at - other.at);
-  const { at } = best ?? skipFlags(words, null, all);
+): Promise<number> {
+  const at = await bestPosition(words, table, nameless);
   // Otherwise the password could be taken for the command, and shown in an error.
   for (const word of words.slice(0, at).filter(isFlag)) {
     const refused = refusedPasswordFlag(word.slice(2));
     if (refused !== null) throw refused;
   }
   return at;
+}
+
+/** Loading all commands doubles the time of a short one. So they are loaded only if no command has all
+ *  the flags. */
+async function bestPosition(
+  words: readonly string[],
+  table: CommandTable,
+  nameless: string,
+): Promise<number> {
+  const named: CliCommand[] = [];
+  const fitOf = (command: CliCommand, all: readonly CliCommand[]) => {
+    const { at, lacking } = skipFlags(words, command, all);
+    const { name } = command;
+    const fits =
+      at < words.length ? words[at]!.toLowerCase() === name : name === nameless && lacking === 0;
+    return fits ? [{ at, lacking }] : [];
+  };
+  for (const [place, word] of [...words, nameless].entries()) {
+    const command = isFlag(word) ? undefined : await table.find(word.toLowerCase());
+    if (command === undefined) continue;
+    const [fit] = fitOf(command, []);
+    if (fit?.lacking === 0 && (fit.at === place || place === words.length)) return fit.at;
+    named.push(command);
+  }
+  const all = await table.all();
+  const [best] = named
+    .flatMap((command) => fitOf(command, all))
+    .sort((one, other) => one.lacking - other.lacking || one.at - other.at);
+  return (best ?? skipFlags(words, null, all)).at;
 }
 
 export const isFlag = (word: string | undefined): boolean => word?.startsWith('--') === true;
