@@ -1,7 +1,5 @@
-import { writeU32 } from './bytes.ts';
-
 /**
- * SHA-256 (FIPS 180-4) and HMAC-SHA-256 (RFC 2104), for the handshake of peers. Its running time
+ * SHA-256 (FIPS 180-4) and HMAC-SHA-256 (RFC 2104), for logins and peers. Its running time
  * doesn't depend on the contents of its input, so it reveals nothing about a key. It only handles a few
  * hundred bytes per connection, so it doesn't need a native version.
  */
@@ -13,19 +11,23 @@ const LENGTH_BYTES = 8;
  *  the first 8. */
 const { roundConstants, firstState } = makeConstants();
 
+/** All calls share it, because allocating it takes longer than hashing a password. */
+const schedule = new Int32Array(64);
+
 export function sha256(bytes: Uint8Array): Uint8Array {
   const state = firstState.slice();
-  const schedule = new Int32Array(64);
   const whole = bytes.length - (bytes.length % BLOCK_BYTES);
   for (let at = 0; at < whole; at += BLOCK_BYTES) compress(state, schedule, bytes, at);
   // The last block has the remaining bytes, a one bit, zeros, and the length in bits.
   const left = bytes.length - whole;
   const tail = new Uint8Array(left + 1 + LENGTH_BYTES <= BLOCK_BYTES ? BLOCK_BYTES : 128);
-  tail.set(bytes.subarray(whole));
+  for (let i = 0; i < left; i++) tail[i] = bytes[whole + i]!;
   tail[left] = 0x80;
   writeBigEndian(tail, tail.length - 8, Math.floor(bytes.length / 2 ** 29));
   writeBigEndian(tail, tail.length - 4, (bytes.length % 2 ** 29) * 8);
   for (let at = 0; at < tail.length; at += BLOCK_BYTES) compress(state, schedule, tail, at);
+  // It begins with the input, which may be a secret.
+  schedule.fill(0);
   const digest = new Uint8Array(SHA256_BYTES);
   for (let i = 0; i < 8; i++) writeBigEndian(digest, 4 * i, state[i]!);
   return digest;
@@ -91,8 +93,7 @@ function compress(state: Int32Array, w: Int32Array, bytes: Uint8Array, at: numbe
 type Words = [number, number, number, number, number, number, number, number];
 
 function writeBigEndian(bytes: Uint8Array, at: number, value: number): void {
-  writeU32(bytes, at, value);
-  bytes.subarray(at, at + 4).reverse();
+  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (24 - 8 * i);
 }
 
 /** Floating-point numbers are precise enough here: the roots are below 20 and only 32 fractional

@@ -60,9 +60,17 @@ export const allNames: readonly string[] = [...byName.keys()];
 /** The arity of a command that exists only with a subcommand. */
 const CONTAINER_ARITY = -2;
 
-/** The ten elements of COMMAND INFO. */
+const infos = new Map<CommandEntry, Reply>();
+
+/** The ten elements of COMMAND INFO. They are built on first use. */
 export function infoOf(entry: CommandEntry | undefined): Reply {
   if (entry === undefined) return NULL;
+  const info = infos.get(entry) ?? buildInfo(entry);
+  infos.set(entry, info);
+  return info;
+}
+
+function buildInfo(entry: CommandEntry): Reply {
   const { name, spec, subcommands } = entry;
   const { first, last, step } = spec?.keys ?? { first: 0, last: 0, step: 0 };
   return array([

@@ -8,14 +8,18 @@ export const PATTERN_BYTES_MAX = 256;
 export class NamePattern {
   /** The original text. */
   readonly text: string;
-  private readonly glob: Glob;
+  /** The name itself if it has no wildcard. Compiling a pattern takes longer than most commands. */
+  private readonly glob: Glob | string;
 
   constructor(text: string) {
     this.text = text;
-    this.glob = new Glob(text.toLowerCase());
+    const lower = text.toLowerCase();
+    this.glob = /[*?[\\]/.test(lower) ? new Glob(lower) : lower;
   }
 
   matches(name: string): boolean {
-    return this.glob.matches(name, Number.POSITIVE_INFINITY) === true;
+    const { glob } = this;
+    if (typeof glob === 'string') return glob === name;
+    return glob.matches(name, Number.POSITIVE_INFINITY) === true;
   }
 }

@@ -49,18 +49,24 @@ export class OtherNodes {
    * @param args valid only during this call
    * @param combine makes the reply for the client from those of the members, none of which is an error
    */
-  ask(args: readonly Uint8Array[], combine: (replies: readonly Reply[]) => Reply): Deferred {
+  ask(
+    args: readonly Uint8Array[],
+    combine: (replies: readonly Reply[]) => Reply,
+  ): Reply | Deferred {
     const { options, view } = this.context;
     const command = encodeRequest(args);
     const questions = view.members
       .filter(({ id }) => id !== view.self.id && view.isConnectedTo(id))
       .map((member) => this.askMember(member, command));
-    const untilMs = options.clock.now() + options.requestTiming.outcomeWaitMs;
-    return new AwaitedReply(untilMs, (_nowMs, isLate) => {
-      if (!isLate && questions.some(({ answer }) => answer === null)) return null;
+    const combined = (): Reply => {
       const replies = this.repliesTo(questions);
       return 'kind' in replies ? replies : combine(replies);
-    });
+    };
+    if (view.members.length === 1) return combined();
+    const untilMs = options.clock.now() + options.requestTiming.outcomeWaitMs;
+    return new AwaitedReply(untilMs, (_nowMs, isLate) =>
+      !isLate && questions.some(({ answer }) => answer === null) ? null : combined(),
+    );
   }
 
   /** Sends an encoded command to one member. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { describe, mock, test } from 'node:test';
+import { ClientTurns } from '../../../src/service/connections/waits/client-turns.ts';
 import { slow } from '../../amount.ts';
-import type { World } from '../../replica/world.ts';
+import { World } from '../../replica/world.ts';
 import { clientAfter, cutOff, started } from './cluster.ts';
 
 /** One subscriber at each node: of `all` and a channel of its own, and likewise for the other kinds. */
@@ -41,6 +42,17 @@ describe('PUBSUB with --follower sentinel', () => {
       client.ask('CLIENT', 'CAPA', 'local');
       assert.equal(ask('NUMSUB all'), '[$all :1]');
     }
+  });
+
+  test('needs no further turn if the node is the only member', () => {
+    const world = new World(1, 1);
+    world.follower = 'sentinel';
+    world.startAll();
+    const client = clientAfter(world, world.elect(), 'PING');
+    const defer = mock.method(ClientTurns.prototype, 'defer');
+    assert.equal(client.ask('PUBSUB', 'NUMSUB', 'all'), '[$all :0]');
+    assert.equal(defer.mock.callCount(), 0);
+    defer.mock.restore();
   });
 
   test('counts the subscribers of a node in another mode, which counts only its own', () => {
