@@ -17,8 +17,8 @@ const PIPELINE = { requests: 512, bytes: 1_000_000, redisUs: 1000 } as const;
 const REPLY_TOLERANCE = { factor: 1.2, bytes: 8 } as const;
 /** A pipeline has many requests, so fewer runs of it fill a round. */
 const RUNS_PER_PIPELINE = 4;
-/** The code that all commands share is compiled before the first case. Much of it runs once for each sync,
- *  and needs about 10,000 single commands. */
+/** The code that all commands share is compiled before the first case. Much of it runs once
+ *  for each sync, and needs about 10,000 single commands. */
 const WARM_UP = { commands: 'SET a {value}; GET a; INCR n; HSET h {i} x', requests: 5120 } as const;
 /** A scene's requests share few syncs, so it needs more time for as many of them. */
 const SCENE_WARM_UPS = 4;

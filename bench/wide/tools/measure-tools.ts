@@ -59,7 +59,7 @@ export async function measureTools(
   for (const place of places) await makeFiles(place);
   const starts: number[] = [];
   for (let i = 0; i < 5; i++) starts.push(await costOfLine('"$NODE" -e 0', places[0]!));
-  // A run takes far longer than a round. The first one fills the cache of compiled code, and warms the node.
+  // A run takes far longer than a round. The first one fills the cache of compiled code.
   const rounds = plan.isSample ? 1 : plan.effort.rounds;
   const effort = { roundMs: 0, rounds, extraRoundsMax: 0, warmUpMs: 1, runsMax: 1 };
   for (const one of chosen) {
