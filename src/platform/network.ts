@@ -96,6 +96,9 @@ export interface Stream {
   readonly heldBytes?: number;
   /** Whether a stream that was dialed still waits for the address of its host name. */
   readonly isResolving?: boolean;
+  /** Whether its host has accepted the connection, but hasn't answered the handshake of TLS. It stays
+   *  true if the stream closes for that reason. */
+  readonly isSecuring?: boolean;
   /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */
   write(bytes: Uint8Array): void;
   /** Sends written bytes now, rather than when the current callback has returned. At a node, that

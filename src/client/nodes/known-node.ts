@@ -303,5 +303,5 @@ function stateOf({ connection, errorCode: last, wasReached }: KnownNode): Findin
   // While the client reconnects again and again, the last failure is the best explanation.
   if (code !== null) return code;
   if (connection.isResolving) return 'unresolved';
-  return connection.isConnected ? 'silent' : 'unreachable';
+  return connection.isAccepted ? 'silent' : 'unreachable';
 }

@@ -14,6 +14,8 @@ export class Dial {
   private reason: 'refused' | 'unreachable' = 'unreachable';
   /** Whether the lookup of the host name has failed, or is still in progress. */
   private isNameUnknown = false;
+  /** Whether the host has accepted the connection, and has neither finished nor ended TLS's handshake. */
+  isSecuring = false;
   private tlsErrorCode: TlsErrorCode | null = null;
 
   constructor(clock: Clock, stepMs: number, onTimeout: () => void) {
@@ -23,7 +25,8 @@ export class Dial {
   }
 
   /** Restarts the timeout. The attempt fails unless the next step begins or it succeeds in time. */
-  beginStep(): void {
+  beginStep(step: 'connecting' | 'securing'): void {
+    this.isSecuring = step === 'securing';
     this.timer?.cancel();
     this.timer = this.clock.timer(this.clock.now() + this.stepMs, this.onTimeout);
   }
@@ -49,6 +52,7 @@ export class Dial {
   }
 
   noteError(error: NodeJS.ErrnoException): void {
+    this.isSecuring = false;
     this.reason = isRefusal(error) ? 'refused' : 'unreachable';
   }
 

@@ -130,7 +130,7 @@ export class NodeNetwork implements Network {
   }
 
   private dialPlain(address: Address, dial: Dial, stream: NodeStream): void {
-    dial.beginStep();
+    dial.beginStep('connecting');
     const reading = readingInto(PLAINTEXT, (bytes) => stream.onLent(bytes));
     stream.attach(plain(net.connect({ ...this.optionsFor(address, dial), ...reading })));
   }
@@ -142,11 +142,11 @@ export class NodeNetwork implements Network {
     tls: TlsPolicy,
     attempt = 0,
   ): void {
-    dial.beginStep();
+    dial.beginStep('connecting');
     const socket = net.connect(this.optionsFor(address, dial));
     stream.hold(socket);
     socket.once('connect', () => {
-      dial.beginStep();
+      dial.beginStep('securing');
       const sockets = tls.secure(socket, address, attempt, (errorCode, redial) => {
         if (stream.isOver) return;
         if (redial === 'plain') this.dialPlain(address, dial, stream);

@@ -86,6 +86,10 @@ export class NodeStream implements Stream {
     return this.dial?.isResolving === true;
   }
 
+  get isSecuring(): boolean {
+    return this.dial?.isSecuring === true;
+  }
+
   get isOver(): boolean {
     return this.state === 'broken' || this.state === 'closed';
   }

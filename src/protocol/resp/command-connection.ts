@@ -173,6 +173,11 @@ export abstract class CommandConnection<
     return this.stream.isResolving === true;
   }
 
+  /** Whether the host has accepted the connection. A busy node is slow to answer the handshake of TLS. */
+  get isAccepted(): boolean {
+    return this.isConnected || this.stream.isSecuring === true;
+  }
+
   /** Whether the connection is up. The node may not have answered yet. */
   get isConnected(): boolean {
     return this.state === 'handshake' || this.state === 'open';
@@ -306,6 +311,10 @@ export abstract class CommandConnection<
     }
     if (tlsErrorCode !== null) {
       this.end('the connection could not be secured with TLS', tlsErrorCode);
+      return;
+    }
+    if (this.stream.isSecuring === true) {
+      this.end("the node hasn't answered the handshake of TLS", 'silent');
       return;
     }
     const { text, errorCode } = closeReasons[reason];
