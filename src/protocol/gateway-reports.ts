@@ -8,7 +8,8 @@ import { parseProgram, programWords } from './gateway-introduction.ts';
  * What a gateway tells a node, so that the node's statistics show what programs send and get. These are
  * requests of the command GATEWAY (gateway.ts), for nodes that report `takesReports`:
  *
- *     AGAIN copies                   one `Copy` for each of the next requests on this link
+ *     AGAIN copies [count]           one `Copy` for each of the next requests on this link; the first
+ *                                    one holds for `count` requests
  *     ANSWERED ageMs (user profile host port command code count)…      see `OwnAnswers`
  *     BUFFERS (id input output)…     the clients of this trunk for which the gateway holds many bytes
  */

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { loadOf } from '../../src/cli/top/cluster-load.ts';
 import { topJson } from '../../src/cli/top/render.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { type Node, show } from '../replica/world.ts';
 import { GatewayWorld } from './gateway-world.ts';
@@ -111,12 +112,14 @@ describe('dkvs top reports what programs send through a gateway', () => {
     const tables = top(world, () => {
       stranger.call('AUTH app s3cret', 'AUTH s3cret app', 's3cret s3cret', 'CONFIG s3cret');
       stranger.call("EVAL return(redis.error_reply('s3cret')) 0", 'INCRBY n s3cret');
+      stranger.call('CLIENT MAINT_NOTIFICATIONS ON');
     });
     assert.deepEqual(counts(tables.errors, 'user', 'command', 'code'), {
       'app AUTH WRONGPASS': 1,
       ' AUTH WRONGPASS': 1,
       'default (UNKNOWN) ERR': 1,
-      'default CONFIG ERR': 1,
+      'default CONFIG (UNKNOWN) ERR': 1,
+      'default CLIENT MAINT_NOTIFICATIONS ERR': 1,
       'default EVAL ERR': 1,
       'default INCRBY ERR': 1,
     });
@@ -151,6 +154,61 @@ describe('dkvs top reports what programs send through a gateway', () => {
       assert.equal(shop.take(2), ':1 :2');
     });
     assert.deepEqual([counts(commands, 'name'), errors], [{ INCR: 2 }, []]);
+  });
+
+  it('once, if its open transaction moves to a new link', { skip: slow }, () => {
+    const world = new GatewayWorld();
+    world.program(APP);
+    const shop = world.program('AUTH app any');
+    const { commands, errors } = top(world, () => {
+      for (const lines of [['MULTI'], times(3, 'INCR n'), ['FLUSHDB']]) shop.call(...lines);
+      world.resetLinks(world.leader!);
+      world.run(500);
+      shop.call('GET n');
+      assert.match(shop.call('EXEC'), /^-EXECABORT/);
+    });
+    const sent = commands.filter(({ count }) => count !== 0);
+    assert.deepEqual(counts(sent, 'name'), { MULTI: 1, INCR: 3, FLUSHDB: 1, GET: 1, EXEC: 1 });
+    assert.deepEqual(counts(errors, 'command', 'code'), {
+      'FLUSHDB NOPERM': 1,
+      'EXEC EXECABORT': 1,
+    });
+    assert.match(world.direct('ACL LOG'), /^\[\[\$count :1 /);
+  });
+});
+
+describe('a cluster that demands a login', { skip: slow }, () => {
+  function start() {
+    const world = new GatewayWorld();
+    const admin = world.programAt(world.leader!.place, 'ACL SETUSER app on >right +@all');
+    admin.call('AUTH app right', 'ACL SETUSER default off');
+    world.run(500);
+    return { admin, world };
+  }
+
+  it("has the program's address in ACL LOG for a wrong password at a gateway", () => {
+    const { admin, world } = start();
+    world.program('AUTH app right');
+    assert.match(world.program().call('AUTH app wrong'), /^-WRONGPASS/);
+    assert.match(admin.call('ACL LOG 1'), / addr=program3:/);
+  });
+
+  it("doesn't count the NOAUTH that the library's handshake expects", () => {
+    const { admin, world } = start();
+    const places = [...world.nodes.map(({ place }) => place), GATEWAY];
+    for (const place of places) {
+      const replies = world
+        .programAt(place)
+        .call('PING', 'AUTH app right', 'CLIENT CAPA redirect details');
+      assert.match(replies, /^-NOAUTH .* \+OK \+OK$/);
+    }
+    for (const { place } of world.nodes)
+      assert.doesNotMatch(
+        world.programAt(place, 'AUTH app right').call('INFO all'),
+        /NOAUTH|rejected_calls=1/,
+      );
+    world.programAt(world.leader!.place).call('PING');
+    assert.match(admin.call('INFO errorstats'), /NOAUTH:count=1\b/);
   });
 });
 

@@ -9,6 +9,7 @@ import {
   TIMES_CLIENT,
 } from '../../protocol/gateway.ts';
 import { programWords } from '../../protocol/gateway-introduction.ts';
+import { Copy } from '../../protocol/gateway-reports.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
 import { Link, type LinkedNode } from '../cluster/link.ts';
 import { codeOf, isError, isTemporary, type RawReply, textOf } from '../cluster/replies.ts';
@@ -54,6 +55,12 @@ export function attachCommand(
   return encodeRequest(setup.login.length > 0 ? [...words, REPEATS_LOGIN] : words);
 }
 
+/** Tells the node that the next commands have been counted already, with their errors. */
+const repetitionOf = (commands: number, { report }: LinkedNode): readonly Uint8Array[] =>
+  commands > 0 && report?.takesReports === true
+    ? [encodeRequest(['GATEWAY', 'AGAIN', Copy.Failed, `${commands}`])]
+    : [];
+
 /** Gives a link the client's setup, or closes it. @throws Rejected */
 function* setUp(
   connection: Connection,
@@ -66,8 +73,10 @@ function* setUp(
   const replies: RawReply[] = [];
   const resuming = subscriptions?.commands ?? [];
   const required = commands.length + resuming.length;
-  const count = required + setup.queuedCommands;
-  link.ask(encodeRequests([...commands, ...resuming, ...setup.queue]), count, (reply) => {
+  const notice = repetitionOf(setup.queuedCommands, link.node);
+  const count = required + notice.length + setup.queuedCommands;
+  const requests = encodeRequests([...commands, ...resuming, ...notice, ...setup.queue]);
+  link.ask(requests, count, (reply) => {
     // Messages may follow this reply immediately.
     if (replies.push(reply) === required && !replies.some(isError)) subscriptions?.listenTo(link);
   });

@@ -150,6 +150,8 @@ export interface ListedClient extends ConnectedClient {
   readonly isInternal: boolean;
   /** Whether the client has logged in, or is the probe of a gateway that has such clients. */
   readonly isInUse: boolean;
+  /** Whether it is a gateway's client, and some client of that gateway has logged in. */
+  readonly isBesideUsers: boolean;
   /** The memory of the commands that have no reply yet. */
   readonly pendingBytes: number;
 }

@@ -2,7 +2,7 @@ import { loopStep } from '../../base/long-loops.ts';
 import { formatAddress } from '../../platform/network.ts';
 import type { ListedClient, Services } from '../caller/client.ts';
 import { shownId } from '../gateway/gateway-link.ts';
-import { addressOf, addressShownTo } from './gateway/program-address.ts';
+import { addressShownTo, reportedAddressOf } from './gateway/program-address.ts';
 
 export type LineParts = 'address' | 'gateways';
 
@@ -30,7 +30,9 @@ export function clientLine(
   const newBytes = client.output.writer.length;
   const outBytes = client.output.unsentBytes - newBytes + atGateway.outputBytes;
   const allBytes = inBytes + pendingBytes + transaction.heldBytes + subscribed.heldBytes + outBytes;
-  const address = caller ? addressShownTo(caller, client) : formatAddress(addressOf(client));
+  const address = caller
+    ? addressShownTo(caller, client)
+    : formatAddress(reportedAddressOf(client));
   return (
     `id=${shownId(client)} addr=${address} ` +
     `laddr=${formatAddress(services.address)} fd=-1 name=${settings.name} ` +

@@ -19,13 +19,14 @@ import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
 import { type GatewayLink, isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import type { Cursor } from '../messages/subscriber.ts';
-import { type Capabilities, noCapabilities } from '../requests/capabilities.ts';
+import { type Capabilities, isLibraryLogin, noCapabilities } from '../requests/capabilities.ts';
 import { routeOf } from '../requests/route.ts';
 import type { UnservedColumn } from '../unserved/table.ts';
 import { ClientRequester } from './client-requester.ts';
 import { ClientSocket } from './client-socket.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { NodeServices } from './node-services.ts';
+import { beginsAsLibrary } from './places/own-handshakes.ts';
 import type { Occupant } from './places/places.ts';
 
 /** One client, as command handlers get it (client.ts). Its parts own the state. */
@@ -85,6 +86,15 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     if (link.kind === 'relayed') this.socket.distrustLateInput();
   }
 
+  /** Called with the bytes that arrive before the client's first command has run. */
+  noteHandshake(bytes: Uint8Array): void {
+    const { activity, capabilities, identity } = this;
+    if (activity.lastCommand === null) capabilities.codes ||= isLibraryLogin(bytes);
+    // The library expects the NOAUTH for the command before its login, so that is no error of a program.
+    if (identity.account === null && beginsAsLibrary(bytes))
+      activity.sent.expectCopies(Copy.Failed);
+  }
+
   becomeTrunk(greeting: Greeting): boolean {
     const { activity, output, requester, socket } = this;
     const isUsed =
@@ -137,6 +147,10 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     const { places } = this.node.clients;
     if (this.isProbe) places.usedByGateway(this);
     return places.isFullFor(this);
+  }
+
+  get isBesideUsers(): boolean {
+    return this.node.clients.places.isBesideUsers(this);
   }
 
   /** See `Occupant`. A probe proves nothing, even where no login is needed. */

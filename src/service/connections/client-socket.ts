@@ -13,7 +13,6 @@ import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 import type { SocketControl } from '../caller/client.ts';
 import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
-import { isLibraryLogin } from '../requests/capabilities.ts';
 import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
 import { withdrawn } from '../requests/request.ts';
 import { LateInput } from '../unserved/late-input.ts';
@@ -114,7 +113,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     this.late.read(chunk.length);
     node.stats.inputBytes += chunk.length;
     activity.received(chunk.length, nowMs);
-    if (activity.lastCommand === null) capabilities.codes ||= isLibraryLogin(chunk);
+    if (commands === 0) connection.noteHandshake(chunk);
     input.push(chunk, nowMs, dispatcher.next.exists);
     this.process();
     if (capabilities.nowait) node.uploads.received(connection, activity.commands > commands);

@@ -128,7 +128,7 @@ export class Dispatcher implements RequestEntrance {
     if (forbidden !== null) {
       // An earlier command may still grant the permission.
       if (this.hold(args)) return null;
-      this.node.stats.commands.rejected(spec);
+      this.countRejected(spec);
       this.rejectRequest(args, forbidden);
       return null;
     }
@@ -140,6 +140,10 @@ export class Dispatcher implements RequestEntrance {
     }
     connection.activity.accepted(spec);
     return spec;
+  }
+
+  private countRejected(spec: CommandSpec): void {
+    if (!this.connection.activity.sent.isRepeat) this.node.stats.commands.rejected(spec);
   }
 
   /** Answers a typed HELP outside a transaction. @returns false for any other command */
@@ -266,7 +270,7 @@ export class Dispatcher implements RequestEntrance {
     }
     this.hasChangedChecks ||= changesChecks(spec);
     const answer = connection.transaction.add(spec, args, node, connection.profile);
-    if (answer?.kind === 'error') node.stats.commands.rejected(spec);
+    if (answer?.kind === 'error') this.countRejected(spec);
     else if (answer !== null && spec.where !== 'connection') {
       connection.activity.countCommand();
       if (!connection.activity.sent.isRepeat) node.stats.commands.called(spec);

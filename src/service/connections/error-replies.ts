@@ -38,6 +38,8 @@ export class ErrorReplies {
   refused(client: ListedClient, why: ErrorReply): void {
     const denial = denialIn(why);
     if (denial === undefined || client.identity.isMember) return;
+    // No claim of a client hides a wrong password.
+    if (client.activity.sent.current?.copy === Copy.Failed && denial.reason !== 'auth') return;
     const isInMulti = client.transaction.isQueueing || why.text.startsWith('EXECABORT');
     this.deny(client, denial, isInMulti ? 'multi' : 'toplevel', 1);
   }

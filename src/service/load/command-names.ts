@@ -16,13 +16,23 @@ const NAME_BYTES_MAX = 32;
 /** Of the commands that Redis itself lacks, only those of its usual modules are named. Other words may be
  *  values or passwords. */
 const OF_MODULE = /^(?:bf|cf|cl|cms|ft|graph|json|tdigest|topk|ts)\.[a-z_]{1,20}$/;
+/** The commands and subcommands of newer Redis and of Valkey, which permissions don't know. */
+const NEWER: ReadonlySet<string> = new Set(
+  (
+    'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset ' +
+    'arnext arop arring arscan arseek arset client|import-source client|maint_notifications ' +
+    'cluster|migration cluster|myshardid cluster|slot-stats cluster|syncslots commandlog increx ' +
+    'script|show trimslots vrange xcfgset xidmprecord xnack'
+  ).split(' '),
+);
 /** No valid request has more wrappers. */
 const WRAPPERS_MAX = 4;
 
 const textOf = (word: Uint8Array | undefined): string =>
   word === undefined ? '' : byteString(word.subarray(0, NAME_BYTES_MAX));
 
-const isKnown = (name: string): boolean => knownCommands.has(name) || redisNames.has(name);
+const isKnown = (name: string): boolean =>
+  knownCommands.has(name) || redisNames.has(name) || NEWER.has(name);
 
 /** As in the table of commands, such as `client|list`. */
 export function nameOf(args: Args): string {
@@ -30,7 +40,8 @@ export function nameOf(args: Args): string {
   if (name.includes('|')) return UNKNOWN_COMMAND;
   if (!isKnown(name)) return OF_MODULE.test(name) ? name : UNKNOWN_COMMAND;
   const full = `${name}|${textOf(args[1]).toLowerCase()}`;
-  return isKnown(full) ? full : name;
+  if (isKnown(full)) return full;
+  return args.length > 1 && isKnown(`${name}|help`) ? `${name}|${UNKNOWN_COMMAND}` : name;
 }
 
 /**

@@ -8,6 +8,7 @@ export interface MeasuredClient {
   readonly remote: Address;
   readonly gateway: GatewayLink | null;
   readonly isInternal: boolean;
+  readonly isBesideUsers: boolean;
   readonly identity: { readonly name: string; readonly account: object | null };
   readonly settings: {
     readonly database: number;

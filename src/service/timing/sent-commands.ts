@@ -31,6 +31,8 @@ export class SentCommands {
   queuedNames: string[] | null = null;
   /** One `Copy` for each of the next requests. */
   private copies = '';
+  /** For how many further requests the first of the `copies` holds. */
+  private furtherRequests = 0;
   private isAttemptNext = false;
 
   /** Whether an earlier copy of the latest command was counted. */
@@ -38,8 +40,10 @@ export class SentCommands {
     return this.current !== null && this.current.copy !== Copy.First;
   }
 
-  expectCopies(copies: string): void {
+  /** @param firstCount for how many requests the first copy holds */
+  expectCopies(copies: string, firstCount = 1): void {
     this.copies = copies;
+    this.furtherRequests = firstCount - 1;
     this.isBusy = true;
   }
 
@@ -52,7 +56,8 @@ export class SentCommands {
   /** @param isOfProgram false if a gateway has sent the request for itself */
   takeCopy(isOfProgram: boolean): Copy {
     const copy = (this.copies[0] ?? Copy.First) as Copy;
-    this.copies = this.copies.slice(1);
+    if (this.furtherRequests > 0) this.furtherRequests--;
+    else this.copies = this.copies.slice(1);
     if (!this.isAttemptNext || !isOfProgram) return copy;
     this.isAttemptNext = false;
     return copy === Copy.Failed ? copy : Copy.Ran;

@@ -12,7 +12,9 @@ interface Addressed extends Pick<MeasuredClient, 'identity' | 'remote'> {
   readonly gateway: Pick<GatewayLink, 'clientId' | 'program'> | null;
 }
 
-interface Named extends Addressed, Pick<MeasuredClient, 'isInternal'> {
+type Suspect = Addressed & Pick<MeasuredClient, 'isBesideUsers'>;
+
+interface Named extends Suspect, Pick<MeasuredClient, 'isInternal'> {
   readonly settings: Pick<MeasuredClient['settings'], 'name' | 'libraryName'>;
 }
 
@@ -43,13 +45,20 @@ export function addressShownTo(caller: Addressed, client: Addressed): string {
 export const hasAddress = (caller: Addressed, client: Addressed, address: string): boolean =>
   address === addressShownTo(caller, client) || address === formatAddress(addressOf(client));
 
+/** The address in reports about load and errors. A program with a wrong password must be found too. If no
+ *  client of its gateway has a login, the gateway can name only its own machine. */
+export function reportedAddressOf(client: Suspect): Address {
+  const program = client.gateway?.program ?? null;
+  if (program === null) return client.remote;
+  const isLocal = program.host === UNIX_HOST || LOOPBACK.test(program.host);
+  const isCredible = isLocal || claimedBy(client) !== null || client.isBesideUsers;
+  return addressOf(client, isCredible ? program : null);
+}
+
 /** The program to which a connection belongs. */
 export function programOf(client: Named, gateways: Pick<Gateways, 'nameAt'>): Program {
   const { gateway, identity, settings, remote } = client;
-  // A program with a wrong password must be found too. Without a login, it can name only its own machine.
-  const claimed = gateway?.program ?? null;
-  const isLocal = claimed !== null && (claimed.host === UNIX_HOST || LOOPBACK.test(claimed.host));
-  const { host, port } = addressOf(client, isLocal ? claimed : claimedBy(client));
+  const { host, port } = reportedAddressOf(client);
   return {
     user: client.isInternal ? '' : identity.name,
     name: settings.name || (settings.libraryName && `(${settings.libraryName})`),

@@ -5,7 +5,6 @@ import { notLoggedIn, syntaxError } from '../../../protocol/errors.ts';
 import { COPIES_MAX, parseAnswers, parseBuffers } from '../../../protocol/gateway-reports.ts';
 import { UNKNOWN_COMMAND } from '../../../protocol/top.ts';
 import type { ConnectionHandler, ListedClient } from '../../caller/client.ts';
-import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
 import { namesInProfile } from './connection-state.ts';
 import { programOf } from './program-address.ts';
 
@@ -20,10 +19,11 @@ const RECENT_MS = 1000;
 export const mayReport = ({ identity, isInUse }: ListedClient): boolean =>
   identity.account !== null || isInUse;
 
-export const again: Handler = (client, _services, [word]) => {
+export const again: Handler = (client, _services, [word, number]) => {
   const copies = word === undefined || word.length > COPIES_MAX ? '' : byteString(word);
-  if (!/^[0-3]+$/.test(copies) || !isGatewayCommandLink(client)) return syntaxError;
-  client.activity.sent.expectCopies(copies);
+  const count = number === undefined ? 1 : parseDigits(number);
+  if (!/^[0-3]+$/.test(copies) || !count || client.gateway === null) return syntaxError;
+  client.activity.sent.expectCopies(copies, count);
   return OK;
 };
 
@@ -40,6 +40,7 @@ export const answered: Handler = (client, services, [age, ...rows]) => {
         remote: client.remote,
         gateway: { clientId: 0, program: row.program },
         isInternal: false,
+        isBesideUsers: true,
         identity: { name: row.user, account: row },
         settings: namesInProfile(row.profile),
       },

@@ -1,3 +1,4 @@
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { Extra } from './places.ts';
 
 const PING = '*1\r\n$4\r\nPING\r\n';
@@ -14,6 +15,11 @@ const BEGINNINGS: readonly (readonly [string, Extra])[] = [
 /** The extra places that a connection may take; null if it isn't one of DKVS's own. */
 export const extraFor = (firstBytes: string): Extra | null =>
   BEGINNINGS.find(([text]) => firstBytes.startsWith(text))?.[1] ?? null;
+
+const BEGINNING_BYTES_MAX = Math.max(...BEGINNINGS.map(([text]) => text.length));
+
+export const beginsAsLibrary = (bytes: Uint8Array): boolean =>
+  extraFor(byteString(bytes.subarray(0, BEGINNING_BYTES_MAX))) === 'library';
 
 /** Whether more bytes are needed to tell. A whole PING doesn't count, because clients wait for its
  *  reply. */

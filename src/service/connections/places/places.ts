@@ -108,11 +108,16 @@ export class Places {
     return false;
   }
 
+  /** Whether the occupant belongs to a trunk that is in use. */
+  isBesideUsers(occupant: Occupant): boolean {
+    const trunk = this.all.get(occupant)?.origin.trunk ?? null;
+    return trunk !== null && this.hasUsers(trunk);
+  }
+
   /** Whether the occupant has an extra place, and belongs to a trunk that is in use. */
   servesUsers(occupant: Occupant): boolean {
     const place = this.all.get(occupant);
-    const trunk = place?.origin.trunk ?? null;
-    return trunk !== null && place?.source.key !== trunk && this.hasUsers(trunk);
+    return place?.source.key !== place?.origin.trunk && this.isBesideUsers(occupant);
   }
 
   enter(occupant: Occupant, origin: Origin, extra: Extra | null): void {
