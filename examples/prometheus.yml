@@ -1,6 +1,6 @@
 # Scrapes the cluster of docs/operating/production.md. A target must be an IP address, or the node's host in
 # --cluster, --address or --http. Prometheus logs in as a user that may only look:
-#   dkvs acl setuser monitor on '>PASSWORD' +status +info +top +prefixes +select '+client|capa' '+cluster|info' '+cluster|myid' '+cluster|nodes' '%R~*'
+#   dkvs acl setuser monitor on '>PASSWORD' +status +info +top +prefixes +explain '+slowlog|get' +select '+client|capa' '+client|list' '+cluster|info' '+cluster|myid' '+cluster|nodes' '%R~*'
 # '%R~*' reveals the metrics about all keys. The user still has no command that reads one.
 global:
   scrape_interval: 15s

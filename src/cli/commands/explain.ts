@@ -32,14 +32,15 @@ export const command: CliCommand = {
     if (name === undefined)
       throw usageError('explain needs a command', 'dkvs explain set key value');
     const isJson = settings.flag('json');
+    const timeoutMs = settings.duration('timeout', 1);
     const print = (lines: readonly string[]) => io.stdout.write(linesText(lines));
     return await withClient(settings, io, async (client) => {
       if (typeof name === 'string' && name.toLowerCase() === 'recent') {
-        const commands = await recentCommands(client, rest);
+        const commands = await recentCommands(client, rest, timeoutMs);
         print(isJson ? [JSON.stringify(commands)] : recentLines(io, commands));
         return ExitCode.Ok;
       }
-      const explanation = await measure(client, words);
+      const explanation = await measure(client, words, timeoutMs);
       print(isJson ? [JSON.stringify(explanation)] : waterfallLines(io, explanation));
       return explanation.failed ? ExitCode.Other : ExitCode.Ok;
     });

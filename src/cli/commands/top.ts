@@ -11,14 +11,20 @@ import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { Screen } from '../output/screen.ts';
 import type { ClusterLoad } from '../top/cluster-load.ts';
-import { LoadMeter } from '../top/load-meter.ts';
+import { LATE, LoadMeter } from '../top/load-meter.ts';
 import { missingNodes, rowsThatFit, topJson, topLines } from '../top/render.ts';
 
 const DURATION_MS = 2000;
 const ROWS = 10;
 /** After this delay, the screen says that its tables are old. */
 const LATE_MS = 1000;
-const LATE = 'All members are busy or hang. Any tables below are outdated.';
+const OUTDATED = 'All members are busy or hang. Any tables below are outdated.';
+/** Without --timeout, a leader gets this long to finish a slow command. */
+const PATIENCE_MS = 120_000;
+/** After this delay, a single measurement says why it takes longer. */
+const NOTICE_MS = 3000;
+const WAITING =
+  'Waiting for members that are busy or hang. A slow command or script blocks them all.\n';
 
 export const command: CliCommand = {
   name: 'top',
@@ -44,6 +50,7 @@ export const command: CliCommand = {
     'have count, commandsPerSecond, msPerSecond, timeShare, inBytesPerSecond and outBytesPerSecond. Then',
     'come errors (user, name, address, gateway, command, code, reason, count, errorsPerSecond) and',
     'slowCommands (node, and the fields in STATUS). total also has errors and errorsPerSecond.',
+    'Without --timeout, it waits up to two minutes for a leader that is busy.',
     'The exit code is 5 if members are missing, and no leader could measure.',
   ],
   examples: ['dkvs top', 'dkvs top --seconds 2 --json', 'dkvs top --seconds 10 --rows 30'],
@@ -66,9 +73,18 @@ export const command: CliCommand = {
       : null;
     const rows = settings.has('rows') ? settings.count('rows', 1, TOP_ROWS_MAX) : null;
     return await withClient(settings, io, async (client) => {
-      const meter = new LoadMeter(client, nodesOf(settings), settings.duration('timeout', 1));
+      const timeoutMs = settings.duration('timeout', 1);
+      const meter = new LoadMeter(client, nodesOf(settings), timeoutMs);
       if (io.stdout.isTty && !isJson && seconds === null) return await refresh(io, meter, rows);
-      const load = checked(await meter.measure(seconds === null ? DURATION_MS : 1000 * seconds));
+      const durationMs = seconds === null ? DURATION_MS : 1000 * seconds;
+      const notice = realTimers().setTimeout(
+        () => io.stderr.write(WAITING),
+        durationMs + NOTICE_MS,
+      );
+      const load = await meter
+        .measure(durationMs, settings.isDefault('timeout') ? PATIENCE_MS : timeoutMs)
+        .finally(() => realTimers().clearTimeout(notice));
+      checkAnyMember(load);
       const lines = isJson ? [topJson(load, rows ?? ROWS)] : topLines(io, load, rows ?? ROWS);
       io.stdout.write(linesText(lines));
       checkLeader(load);
@@ -77,21 +93,30 @@ export const command: CliCommand = {
   },
 };
 
+const isAnyLate = ({ nodes }: ClusterLoad): boolean => nodes.some(({ error }) => error === LATE);
+
+const adviceFor = (load: ClusterLoad): string =>
+  isAnyLate(load)
+    ? 'A slow command or script may be running. Give a longer --timeout to see it when it ends.'
+    : '"dkvs status" has advice.';
+
 /** @throws CliError if no member has measured */
-function checked(load: ClusterLoad): ClusterLoad {
-  if (load.nodes.some(({ error }) => error === null)) return load;
+function checkAnyMember(load: ClusterLoad): void {
+  if (load.nodes.some(({ error }) => error === null)) return;
   const text = `No member could measure its load. ${missingNodes(load).join('. ')}.`;
-  throw new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
+  throw new CliError(ExitCode.Unavailable, text, adviceFor(load));
 }
 
 /** The leader does most of the work, so the tables mislead without it. @throws CliError */
-function checkLeader({ nodes }: ClusterLoad): void {
+function checkLeader(load: ClusterLoad): void {
+  const { nodes } = load;
   if (nodes.some(({ isLeader }) => isLeader) || nodes.every(({ error }) => error === null)) return;
   const text = 'No leader has measured its load, so the figures may be far too low.';
-  throw new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
+  throw new CliError(ExitCode.Unavailable, text, adviceFor(load));
 }
 
-/** Redraws the screen until Ctrl-C, and leaves the last tables. Only the first round must succeed. */
+/** Redraws the screen until Ctrl-C, and leaves the last tables. It fails only if the first round
+ *  reaches no member. */
 async function refresh(io: Io, meter: LoadMeter, rows: number | null): Promise<number> {
   const interruption = new Interruption(io);
   const screen = new Screen(io);
@@ -102,14 +127,14 @@ async function refresh(io: Io, meter: LoadMeter, rows: number | null): Promise<n
       const startedMs = performance.now();
       const measuring = meter.measureNext(DURATION_MS);
       const late = realTimers().setTimeout(
-        () => screen.show([LATE, ...lines.slice(1)]),
+        () => screen.show([OUTDATED, ...lines.slice(1)]),
         DURATION_MS + LATE_MS,
       );
       const load = await interruption
         .before(measuring)
         .finally(() => realTimers().clearTimeout(late));
       if (load === null) return ExitCode.Ok;
-      if (lines.length === 0) checked(load);
+      if (lines.length === 0 && !isAnyLate(load)) checkAnyMember(load);
       lines = topLines(io, load, rows ?? rowsThatFit(load, io.stdout.rows, io.stdout.columns));
       screen.show(lines);
       await interruption.before(io.stdout.flushed());

@@ -1,16 +1,18 @@
 import type { Argument, Client, RespValue } from '../../api/client.ts';
-import { UnavailableError } from '../../api/client.ts';
+import { ReplyError, UnavailableError } from '../../api/client.ts';
 import { byteString } from '../../base/bytes/bytes.ts';
 import { formatAddress } from '../../client/address.ts';
 import { listedMembers } from '../../client/nodes/node-state.ts';
+import { errorCode } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
+import { findLeader as askForLeader } from '../monitor/at-leader.ts';
 
 /** The result of EXPLAIN, together with the latencies that this client has measured. */
 export interface MeasuredExplanation extends ExplainedReply {
   /** The latency that the client measured for the command. */
   readonly clientUs: number;
   /** The latency of a PING just before the command: the round trip to the leader. Null if the leader has
-   *  changed between the PING and the command. */
+   *  changed between the PING and the command, or the user may not send PING. */
   readonly pingUs: number | null;
 }
 
@@ -23,10 +25,11 @@ const PINGS_MS = 200;
 export async function measure(
   client: Client,
   command: readonly Argument[],
+  timeoutMs: number,
 ): Promise<MeasuredExplanation> {
   const request = ['EXPLAIN', ...command];
-  const leader = await findLeader(client);
-  const pingUs = leader === null ? null : await pingTime(client, leader);
+  const leader = await findLeader(client, timeoutMs);
+  const pingUs = leader === null ? null : await unlessForbidden(pingTime(client, leader));
   if (leader !== null) {
     try {
       return await timed(() => client.commandTo(leader, request), pingUs);
@@ -42,18 +45,27 @@ export async function measure(
 export async function recentCommands(
   client: Client,
   options: readonly Argument[],
+  timeoutMs: number,
 ): Promise<readonly Explanation[]> {
   const request = ['EXPLAIN', 'RECENT', ...options];
-  const leader = await findLeader(client);
+  const leader = await findLeader(client, timeoutMs);
   const sent = leader === null ? client.command(request) : client.commandTo(leader, request);
   return JSON.parse(textOf(await sent));
 }
 
+/** For commands that the user hasn't typed, and so needs no permission for. */
+const unlessForbidden = <T>(work: Promise<T>): Promise<T | null> =>
+  work.catch((error: unknown) => {
+    if (error instanceof ReplyError && errorCode(error.message) === 'NOPERM') return null;
+    throw error;
+  });
+
 /** The address of the leader, as `host:port`; null if no leader is known. */
-async function findLeader(client: Client): Promise<string | null> {
-  const leader = listedMembers(await client.command(['CLUSTER', 'NODES'])).find(
-    ({ isLeader }) => isLeader,
-  );
+async function findLeader(client: Client, timeoutMs: number): Promise<string | null> {
+  const members = await unlessForbidden(client.command(['CLUSTER', 'NODES']));
+  if (members === null)
+    return await askForLeader(client, client.addresses.map(formatAddress), timeoutMs);
+  const leader = listedMembers(members).find(({ isLeader }) => isLeader);
   if (leader === undefined) return null;
   // As a discovered node, it has to show the id of this cluster.
   if (leader.announced === null) return client.nodes.discover(leader.address)?.name ?? null;

@@ -6,9 +6,11 @@ import {
   reachedAt,
   refusalIn,
   silentLeader,
+  whyNoReply,
 } from '../../client/members/member-reports.ts';
 import { realTimers } from '../../nodejs/time/real-timers.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
+import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import type { TopReport } from '../../protocol/top.ts';
 import { FollowedNodes } from '../monitor/followed-nodes.ts';
 import { type ClusterLoad, loadOf, type MemberAnswer } from './cluster-load.ts';
@@ -19,7 +21,7 @@ const MEMBERS_VALID_MS = 10_000;
 const QUICK_LOOKUP_MS = 2000;
 /** It waits this long for the reports that follow the first one. */
 const GRACE_MS = 500;
-const LATE = 'it is busy or hangs';
+export const LATE = 'it is busy or hangs';
 
 /** A TOP whose answer no round has shown yet. */
 interface Pending {
@@ -28,6 +30,9 @@ interface Pending {
 }
 
 const nameOf = ({ status }: MemberReport): string => status.name ?? status.address;
+
+/** Whether the member has accepted the connection, but hasn't answered. */
+const isSilent = ({ error }: MemberReport): boolean => error === DIAL_ERROR_TEXTS.silent;
 
 /** Measures at all members concurrently, so it needs no leader, and covers what followers serve. */
 export class LoadMeter {
@@ -48,18 +53,27 @@ export class LoadMeter {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Waits for every member. @throws ReplyError if the login or a permission is refused */
-  async measure(durationMs: number): Promise<ClusterLoad> {
-    await this.lookUp(this.timeoutMs);
+  /**
+   * Measures once. A member may answer late by the timeout, counted from the leader's report.
+   * @param patienceMs how long to wait for a leader that is busy
+   * @throws ReplyError if the login or a permission is refused
+   */
+  async measure(durationMs: number, patienceMs: number): Promise<ClusterLoad> {
+    const untilMs = performance.now() + patienceMs;
+    // All members apply a slow script at the same time, so none may answer for long.
+    while (!(await this.lookUp(this.timeoutMs)))
+      if (!this.members.some(isSilent) || performance.now() >= untilMs) break;
     const { members } = this;
-    // A leader that has missed the time for its status may be busy with the very load in question.
-    const isUp = (member: MemberReport) =>
-      member.details !== null || member === silentLeader(members);
-    const answers = members.map(async (member) => ({
-      name: nameOf(member),
-      answer: isUp(member) ? await this.ask(member, durationMs) : (member.error ?? 'no answer'),
-    }));
-    return loadOf(await Promise.all(answers));
+    const lateMs = Math.max(this.timeoutMs, untilMs - performance.now());
+    const round = members.map((member): Pending => {
+      // A leader that has missed the time for its status may be busy with the very load in question.
+      if (member.details !== null || member === silentLeader(members))
+        return this.pendingAt(member, durationMs, lateMs);
+      return { ended: Promise.resolve(), answer: isSilent(member) ? LATE : member.error! };
+    });
+    await untilReport(round, ({ isLeader }) => isLeader);
+    await within(this.timeoutMs, allEnded(round));
+    return this.loadIn(members, round);
   }
 
   /**
@@ -75,13 +89,13 @@ export class LoadMeter {
       this.lookUp(this.timeoutMs).catch(this.fail);
     const { members } = this;
     const endMs = performance.now() + durationMs;
-    const round = members.map((member) => this.pendingAt(member, durationMs));
-    const all = Promise.all(round.map(({ ended }) => ended));
-    const reports = round.map((one) =>
-      one.ended.then(() => (typeof one.answer === 'string' ? all : null)),
-    );
-    await Promise.race([all, ...reports]);
-    await within(Math.max(0, endMs - performance.now()) + GRACE_MS, all);
+    const round = members.map((member) => this.pendingAt(member, durationMs, this.timeoutMs));
+    await untilReport(round, () => true);
+    await within(Math.max(0, endMs - performance.now()) + GRACE_MS, allEnded(round));
+    return this.loadIn(members, round);
+  }
+
+  private loadIn(members: readonly MemberReport[], round: readonly Pending[]): ClusterLoad {
     if (this.failure !== null) throw this.failure;
     const answers = members.map((member, at): MemberAnswer => {
       const { answer } = round[at]!;
@@ -91,11 +105,11 @@ export class LoadMeter {
     return loadOf(answers);
   }
 
-  private pendingAt(member: MemberReport, durationMs: number): Pending {
+  private pendingAt(member: MemberReport, durationMs: number, lateMs: number): Pending {
     const known = this.pending.get(nameOf(member));
     if (known !== undefined) return known;
     const pending: Pending = {
-      ended: this.ask(member, durationMs).then((answer) => {
+      ended: this.ask(member, durationMs, lateMs).then((answer) => {
         pending.answer = answer;
       }, this.fail),
       answer: null,
@@ -121,9 +135,14 @@ export class LoadMeter {
   }
 
   /** @returns the member's report, or why there is none */
-  private async ask(member: MemberReport, durationMs: number): Promise<TopReport | string> {
+  private async ask(
+    member: MemberReport,
+    durationMs: number,
+    lateMs: number,
+  ): Promise<TopReport | string> {
+    const untilMs = performance.now() + lateMs;
     try {
-      const options = { deadlineMs: durationMs + this.timeoutMs };
+      const options = { deadlineMs: Math.ceil(durationMs + lateMs) };
       const request = ['TOP', `${durationMs}`];
       const reply = await this.client.commandTo(reachedAt(member.status), request, options);
       return reply.kind === 'bulk' ? JSON.parse(utf8Decode(reply.bytes)) : 'not a DKVS node';
@@ -134,9 +153,29 @@ export class LoadMeter {
         return error.message;
       }
       this.membersValidUntilMs = Number.NEGATIVE_INFINITY;
-      return member.error ?? 'no answer';
+      const why = whyNoReply(error);
+      const restMs = untilMs - performance.now();
+      if (why !== DIAL_ERROR_TEXTS.silent && restMs + durationMs > 0) return why;
+      // A connection gets less time for its handshake than a busy leader may need.
+      return restMs > this.timeoutMs ? await this.ask(member, durationMs, restMs) : LATE;
     }
   }
+}
+
+const allEnded = (round: readonly Pending[]): Promise<unknown> =>
+  Promise.all(round.map(({ ended }) => ended));
+
+/** Waits for the first such report, or until none can come. */
+function untilReport(
+  round: readonly Pending[],
+  counts: (report: TopReport) => boolean,
+): Promise<unknown> {
+  const all = allEnded(round);
+  const reports = round.map(async (one) => {
+    await one.ended;
+    if (typeof one.answer === 'string' || (one.answer !== null && !counts(one.answer))) await all;
+  });
+  return Promise.race([all, ...reports]);
 }
 
 function within(ms: number, work: Promise<unknown>): Promise<void> {

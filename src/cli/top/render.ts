@@ -58,8 +58,11 @@ function summary({ allErrors, nodes, total }: ClusterLoad): string {
     error !== null ? [] : isLeader ? `${name} (leader)` : name,
   );
   if (names.length === 0) return 'No member has measured its load.';
-  const rate = `${short(total.commands)} commands/s take ${short(total.ms)} ms/s`;
-  const errors = allErrors.count === 0 ? '' : `, ${short(allErrors.commands)} errors/s`;
+  const isOne = ({ commands }: Rates) => short(commands) === '1';
+  const load = isOne(total) ? '1 command/s takes' : `${short(total.commands)} commands/s take`;
+  const rate = `${load} ${short(total.ms)} ms/s`;
+  const failed = isOne(allErrors) ? '1 error/s' : `${short(allErrors.commands)} errors/s`;
+  const errors = allErrors.count === 0 ? '' : `, ${failed}`;
   return `${listed(names)}: ${rate}${errors}, ${counted(total.connections, 'connection')}`;
 }
 

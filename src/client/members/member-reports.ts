@@ -166,9 +166,14 @@ export async function ask(
     if (loading !== null) return loading;
     if (error instanceof ReplyError && isAccessError(error.message)) return error.message;
     if (!(error instanceof DkvsError) || error instanceof ReplyError) return 'not a DKVS node';
-    const [node] = error instanceof UnavailableError ? (error.nodes ?? []) : [];
-    return errorText(node) ?? error.message.replace(/\.$/, '');
+    return whyNoReply(error);
   }
+}
+
+/** Why a command to one node has failed, without a full stop. */
+export function whyNoReply(error: DkvsError): string {
+  const [node] = error instanceof UnavailableError ? (error.nodes ?? []) : [];
+  return errorText(node) ?? error.message.replace(/\.$/, '');
 }
 
 /** A member, with its status if it answered. */

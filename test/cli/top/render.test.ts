@@ -42,6 +42,14 @@ function terminal(): FakeIo {
 }
 
 describe('dkvs top', () => {
+  it('has the singular for one command or error per second', () => {
+    const report = { ...REPORT, total: { ...REPORT.total, commands: 2 }, errorCount: 2 };
+    assert.match(
+      topLines(terminal(), loadOf(report), 5)[0]!,
+      / 1 command\/s takes 5 ms\/s, 1 error\/s, /,
+    );
+  });
+
   it('adds up the rates of the members, each by its own duration', () => {
     const follower = {
       ...REPORT,

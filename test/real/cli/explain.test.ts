@@ -22,7 +22,7 @@ describe('EXPLAIN', () => {
     await withCluster({ program: () => SLOW_DKVS }, async (cluster) => {
       const commands: MeasuredExplanation[] = [];
       for (let i = 0; i < COMMANDS; i++) {
-        commands.push(await measure(cluster.client, ['SET', `k${i}`, 'v']));
+        commands.push(await measure(cluster.client, ['SET', `k${i}`, 'v'], 120_000));
       }
       const shares = commands.map(({ clientUs, explainUs, pingUs, totalUs }) => {
         return (totalUs + pingUs! + explainUs) / clientUs;

@@ -14,7 +14,7 @@ import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { APP_RULES } from '../profile.ts';
 import { DKVS, Program } from '../program.ts';
-import { dkvs, highest, operatorIo, top } from './operator.ts';
+import { dkvs, highest, ioOfUser, MONITOR_RULES, operatorIo, top } from './operator.ts';
 
 /** The section "Find the program" of the manual, with two gateways and an innocent program at each. */
 
@@ -208,7 +208,7 @@ describe('an operator', () => {
     await Promise.all(leaked.map((one) => one.ping()));
     const { connections, gateway, name } = highest((await top(cluster)).programs, 'connections');
     assert.deepEqual([name, connections, gateway], ['leaky', 100, gatewayAt(1)]);
-    const { stdout } = await run('dkvs client list');
+    const { stdout } = await dkvs(cluster, 'client list');
     assert.equal(stdout.match(/ name=leaky age=\d+ idle=[1-9]/g)!.length, 100);
     t.after(() => cluster.client.command(['CONFIG', 'SET', 'timeout', '0']));
     await dkvs(cluster, inManual('dkvs config set').slice('dkvs '.length).replace('300', '3'));
@@ -311,15 +311,66 @@ describe('an operator', () => {
   });
 
   it('is told which permission is missing', async () => {
-    await cluster.client.command(['ACL', 'SETUSER', 'monitor', 'on', '>secret', '+status']);
-    const io = operatorIo(cluster);
-    Object.assign(io.env, {
-      DKVS_USER: 'monitor',
-      DKVS_PASSWORD: 'secret',
-      DKVS_PASSWORD_FILE: undefined,
-    });
+    const io = await ioOfUser(cluster, 'monitor', ['+status']);
     const { code, stderr } = await dkvs(cluster, 'top', io);
     assert.deepEqual([code, /no permissions to run the 'top' command/.test(stderr)], [7, true]);
+  });
+
+  it('needs only the permission for EXPLAIN to see recent commands', async () => {
+    const recent = async (rules: readonly string[]) =>
+      dkvs(cluster, 'explain recent', await ioOfUser(cluster, 'monitor', rules));
+    await cluster.client.command(['SET', 'timed', '1']);
+    for (const rules of [MONITOR_RULES, ['+explain']])
+      assert.match((await recent(rules)).stdout, /^TIME \(UTC\) +COMMAND/);
+    assert.match((await recent(['+status'])).stderr, /no permissions to run the 'explain' command/);
+  });
+
+  it("finds a subscriber that doesn't read as Production's user monitor, which gets no errors", async () => {
+    const [deaf, publisher] = [program('deaf', 0), program('news', 1)];
+    await deaf.subscribe('news');
+    deaf.stream.pause();
+    for (let i = 0; i < 20; i++) await publisher.publish('news', 'x'.repeat(1_000_000));
+    const asMonitor = async (line: string) =>
+      dkvs(cluster, line, await ioOfUser(cluster, 'monitor', MONITOR_RULES));
+    const errors = async () => (await dkvs(cluster, 'info errorstats')).stdout;
+    const before = await errors();
+    const list = inManual('dkvs client list type').slice('dkvs '.length);
+    await until(
+      async () => / name=deaf .* omem=\d{7,} /.test((await asMonitor(list)).stdout),
+      () => 'the unread messages',
+    );
+    for (const line of ['status', 'top --seconds 1', 'slowlog get'])
+      assert.equal((await asMonitor(line)).code, 0, line);
+    assert.equal(await errors(), before);
+    assert.match((await asMonitor('get timed')).stderr, /no permissions to run the 'get' command/);
+  });
+
+  it('waits until busy members answer, unless --timeout ends before', async (t) => {
+    const names = ['n1', 'n2', 'n3'];
+    const thaw = () => {
+      for (const name of names) cluster.thaw(name);
+    };
+    t.after(async () => {
+      thaw();
+      await cluster.makeLeader('n3');
+    });
+    for (const name of names) cluster.freeze(name);
+    const [io, screen] = [operatorIo(cluster), operatorIo(cluster).terminal()];
+    io.env['DKVS_TIMEOUT'] = undefined;
+    const patient = dkvs(cluster, 'top --seconds 1', io);
+    const open = main(['top', '--timeout=1s'], screen);
+    const { code, stderr } = await dkvs(cluster, 'top --timeout 11s');
+    assert.equal(code, 5);
+    assert.match(stderr, /is not included: it is busy or hangs.*script may be running/s);
+    assert.match(io.stderr.text, /^Waiting for members that are busy/);
+    thaw();
+    assert.match((await patient).stdout, /\(leader\)/);
+    await until(
+      () => screen.stdout.text.includes('(leader)'),
+      () => `tables in:\n${screen.stdout.text}`,
+    );
+    screen.signal('SIGINT');
+    assert.equal(await open, 0);
   });
 
   it('leaves no measurement behind when dkvs top is killed', async () => {

@@ -3,17 +3,12 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { after, before, describe, it } from 'node:test';
 import { Redis } from 'ioredis';
-import { page } from '../../structure/documents.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';
-import { dkvs, operatorIo } from './operator.ts';
+import { dkvs, ioOfUser, MONITOR_RULES, operatorIo } from './operator.ts';
 
 /** One program slowly writes keys without a TTL in database 2, while a cache rewrites five large keys. */
-
-const MONITOR_RULES = /^ACL SETUSER monitor on >\$\(.*?\) (.*)$/m
-  .exec(page('docs/operating/production.md').text)![1]!
-  .split(' ');
 
 describe('an operator whose memory fills', () => {
   let cluster: Cluster;
@@ -26,17 +21,8 @@ describe('an operator whose memory fills', () => {
     for (let i = 0; !isOver; i++) await Promise.all([step(i), sleep(pauseMs)]);
   }
 
-  async function as(user: string, rules: readonly string[], line: string) {
-    await cluster.client.command(['ACL', 'SETUSER', user, 'reset', 'on', '>secret', ...rules]);
-    await cluster.caughtUp();
-    const io = operatorIo(cluster);
-    Object.assign(io.env, {
-      DKVS_USER: user,
-      DKVS_PASSWORD: 'secret',
-      DKVS_PASSWORD_FILE: undefined,
-    });
-    return dkvs(cluster, line, io);
-  }
+  const as = async (user: string, rules: readonly string[], line: string) =>
+    dkvs(cluster, line, await ioOfUser(cluster, user, rules));
 
   before(async () => {
     cluster = await Cluster.start({ program: () => DKVS });

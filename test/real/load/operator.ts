@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { runDkvs } from '../../cli/run-dkvs.ts';
+import { page } from '../../structure/documents.ts';
 import type { Cluster } from '../cluster.ts';
 import { PATIENT } from '../program.ts';
 
@@ -32,6 +33,28 @@ export interface Top {
 export function operatorIo(cluster: Cluster): FakeIo {
   const io = new FakeIo();
   Object.assign(io.env, PATIENT, cluster.environment);
+  return io;
+}
+
+/** The permissions of Production's user `monitor`. */
+export const MONITOR_RULES: readonly string[] = /^ACL SETUSER monitor on >\$\(.*?\) (.*)$/m
+  .exec(page('docs/operating/production.md').text)![1]!
+  .split(' ');
+
+/** Creates a user, and returns its environment. */
+export async function ioOfUser(
+  cluster: Cluster,
+  user: string,
+  rules: readonly string[],
+): Promise<FakeIo> {
+  await cluster.client.command(['ACL', 'SETUSER', user, 'reset', 'on', '>secret', ...rules]);
+  await cluster.caughtUp();
+  const io = operatorIo(cluster);
+  Object.assign(io.env, {
+    DKVS_USER: user,
+    DKVS_PASSWORD: 'secret',
+    DKVS_PASSWORD_FILE: undefined,
+  });
   return io;
 }
 
