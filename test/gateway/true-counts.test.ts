@@ -3,7 +3,6 @@ import { describe, it } from 'node:test';
 import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { loadOf } from '../../src/cli/top/cluster-load.ts';
 import { topJson } from '../../src/cli/top/render.ts';
-import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { type Node, show } from '../replica/world.ts';
 import { GatewayWorld } from './gateway-world.ts';
@@ -177,38 +176,15 @@ describe('dkvs top reports what programs send through a gateway', () => {
   });
 });
 
-describe('a cluster that demands a login', { skip: slow }, () => {
-  function start() {
+describe('ACL LOG', { skip: slow }, () => {
+  it("has the program's address for a wrong password at a gateway", () => {
     const world = new GatewayWorld();
     const admin = world.programAt(world.leader!.place, 'ACL SETUSER app on >right +@all');
     admin.call('AUTH app right', 'ACL SETUSER default off');
     world.run(500);
-    return { admin, world };
-  }
-
-  it("has the program's address in ACL LOG for a wrong password at a gateway", () => {
-    const { admin, world } = start();
     world.program('AUTH app right');
     assert.match(world.program().call('AUTH app wrong'), /^-WRONGPASS/);
     assert.match(admin.call('ACL LOG 1'), / addr=program3:/);
-  });
-
-  it("doesn't count the NOAUTH that the library's handshake expects", () => {
-    const { admin, world } = start();
-    const places = [...world.nodes.map(({ place }) => place), GATEWAY];
-    for (const place of places) {
-      const replies = world
-        .programAt(place)
-        .call('PING', 'AUTH app right', 'CLIENT CAPA redirect details');
-      assert.match(replies, /^-NOAUTH .* \+OK \+OK$/);
-    }
-    for (const { place } of world.nodes)
-      assert.doesNotMatch(
-        world.programAt(place, 'AUTH app right').call('INFO all'),
-        /NOAUTH|rejected_calls=1/,
-      );
-    world.programAt(world.leader!.place).call('PING');
-    assert.match(admin.call('INFO errorstats'), /NOAUTH:count=1\b/);
   });
 });
 

@@ -1,4 +1,5 @@
 import { present } from '../../base/assert.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
 import { clusterDown } from '../../protocol/errors.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
@@ -93,7 +94,9 @@ export function* copy(connection: Connection, link: Link): Task {
     if (!subscriptions.take(reply)) connection.send(reply);
     return true;
   };
-  for (const bytes of parsed) link.tell(bytes, 0);
+  // The node recognizes the library's handshake only in one piece.
+  const isShort = parsed.reduce((sum, { length }) => sum + length, 0) <= SMALL_BYTES;
+  for (const bytes of isShort ? [concatBytes(parsed)] : parsed) link.tell(bytes, 0);
   while (!link.isClosed && !connection.isGone) {
     while (link.takesRequests && link.unsentBytes < SMALL_BYTES && !input.isExhausted)
       link.tell(present(input.takeChunk(), 'a chunk'), 0);

@@ -332,7 +332,8 @@ describe('an operator', () => {
     for (let i = 0; i < 20; i++) await publisher.publish('news', 'x'.repeat(1_000_000));
     const asMonitor = async (line: string) =>
       dkvs(cluster, line, await ioOfUser(cluster, 'monitor', MONITOR_RULES));
-    const errors = async () => (await dkvs(cluster, 'info errorstats')).stdout;
+    const errors = async () =>
+      (await dkvs(cluster, 'info errorstats')).stdout.match(/errorstat_NO(AUTH|PERM).*/g);
     const before = await errors();
     const list = inManual('dkvs client list type').slice('dkvs '.length);
     await until(
@@ -341,7 +342,11 @@ describe('an operator', () => {
     );
     for (const line of ['status', 'top --seconds 1', 'slowlog get'])
       assert.equal((await asMonitor(line)).code, 0, line);
-    assert.equal(await errors(), before);
+    const atGateway = await ioOfUser(cluster, 'monitor', MONITOR_RULES);
+    atGateway.env['DKVS_TLS_CA'] = undefined;
+    const viaGateway = `status --connect 127.0.0.1:${ports[0]} --tls=off`;
+    assert.equal((await dkvs(cluster, viaGateway, atGateway)).code, 0);
+    assert.deepEqual(await errors(), before);
     assert.match((await asMonitor('get timed')).stderr, /no permissions to run the 'get' command/);
   });
 

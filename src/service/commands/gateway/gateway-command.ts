@@ -26,6 +26,7 @@ import {
   parseIntroduction,
   parseProgram,
 } from '../../../protocol/gateway-introduction.ts';
+import { Copy } from '../../../protocol/gateway-reports.ts';
 import { NEW_ID_MS } from '../../../protocol/session.ts';
 import { parseGreeting } from '../../../protocol/trunk/greeting.ts';
 import type {
@@ -177,8 +178,12 @@ const classify: Handler = ({ dispatcher, transaction }, _services, args) => {
 const HANDLERS: ReadonlyMap<string, Handler> = new Map(
   Object.entries<Handler>({
     PROBE: probe,
-    MEMBERS: ({ identity }, { view }) =>
-      identity.account === null ? notLoggedIn : simple(addressesOf(view)),
+    MEMBERS({ activity, identity }, { view }) {
+      if (identity.account !== null) return simple(addressesOf(view));
+      // A gateway first tries without a login. That is no error of a program.
+      activity.sent.arrived({ name: null, inner: [], copy: Copy.Failed, hasRun: true });
+      return notLoggedIn;
+    },
     TRUNK: trunk,
     ATTACH: attach,
     STATE: state,
