@@ -187,14 +187,14 @@ export const KEYWORDS = {
     'several-regions': 'availability zones, multi-region, countries, continents',
   },
   'operating/undo': {
-    'undo-a-mistake': 'roll back bad writes, human error',
+    'undo-a-mistake': 'rollback, roll back bad writes, human error',
     'bring-back-deleted-keys': 'recover or restore one key, previous or overwritten value, audit',
     'points-in-time': 'time travel, yesterday, an hour ago',
   },
   'operating/versions': {
     'feature-levels': 'check, show or print the version',
     compatibility:
-      'breaking changes, downgrade, older release, stable API, mixed or different versions',
+      'breaking changes, downgrade, rollback, older release, stable API, mixed or different versions',
   },
   'reference/errors': {
     'closed-connections': 'broken pipe, socket hang up, idle timeout',
@@ -207,8 +207,33 @@ export const KEYWORDS = {
   },
 };
 
-/** @param {string} address a section's address on the site */
-export function keywordsAt(address) {
+/** The main sections of topics that no page has as its name. They are addressed like the keywords. */
+export const TOPICS = {
+  'start/concepts': { failover: 'failover' },
+  'start/getting-started': { install: 'install' },
+  'operating/backup': { 'what-a-restore-does': 'restore' },
+  'operating/production': { 'upgrade-without-downtime': 'upgrade, upgrade a cluster' },
+  'operating/recovery': { 'recover-a-cluster': 'recover' },
+  'operating/undo': { 'undo-a-mistake': 'rollback' },
+  'operating/versions': { versions: 'upgrade' },
+};
+
+function entryAt(table, address) {
   const [, page, anchor] = /.*\/docs\/(.+)\.html#(.+)/.exec(address) ?? [];
-  return KEYWORDS[page]?.[anchor];
+  return table[page]?.[anchor];
+}
+
+/** @param {string} address a section's address on the site */
+export const keywordsAt = (address) => entryAt(KEYWORDS, address);
+
+/**
+ * The topics for which this section is the first to read. The top of a page for users has that page's
+ * title and file name as its topics.
+ * @param {{ id: string, title: string, titles: string[] }} section
+ * @returns {string[]}
+ */
+export function topicsOf({ id, title, titles }) {
+  const [, name] = /\/docs\/(?!internals)[\w-]+\/([\w-]+)\.html/.exec(id) ?? [];
+  const ofPage = name !== undefined && titles.length === 0 ? [title, name] : [];
+  return [...ofPage, ...(entryAt(TOPICS, id)?.split(', ') ?? [])];
 }

@@ -2,23 +2,29 @@
 // If a question misses, first use its words in the manual; if they don't fit there, add keywords to the
 // section (keywords.mjs), or a synonym for a word that many sections use.
 
-import { keywordsAt } from './keywords.mjs';
+import { keywordsAt, topicsOf } from './keywords.mjs';
 
 /** The settings of MiniSearch. */
 export const miniSearch = {
   options: {
-    fields: ['title', 'titles', 'text', 'keywords'],
-    // Only the build calls this function. The browser loads the finished index.
-    extractField: (section, field) =>
-      field === 'keywords' ? keywordsAt(section.id) : section[field],
-    tokenize: wordsOf,
+    fields: ['title', 'titles', 'text', 'keywords', 'topics'],
+    // Only the build calls these two functions. The browser loads the finished index.
+    extractField: (section, field) => {
+      if (field === 'topics') return topicsOf(section).map(topicTermOf).join(' ');
+      return field === 'keywords' ? keywordsAt(section.id) : section[field];
+    },
+    tokenize: (text, field) => (field === 'topics' ? text.split(' ') : wordsOf(text)),
     processTerm: stemOf,
   },
   searchOptions: {
-    // Only a function's own source reaches the browser, so this one contains the two that it calls.
-    tokenize: new Function('text', `return [...(${synonymsOf})(text), ...(${wordsOf})(text)];`),
+    // Only a function's own source reaches the browser, so this one contains those that it calls.
+    tokenize: new Function(
+      'question',
+      `${[termsOf, withCompounds, topicTermOf, synonymsOf, wordsOf, stemOf].join('\n')}
+      return termsOf(question);`,
+    ),
     // By VitePress's default, one common word in a heading beats a text that has the whole question.
-    boost: { title: 2.5, text: 2, titles: 0.6, keywords: 3 },
+    boost: { title: 2.5, text: 2, titles: 0.6, keywords: 3, topics: 30 },
     boostDocument: weightOf,
     boostTerm: importanceOf,
     fuzzy: typosIn,
@@ -29,6 +35,36 @@ export const miniSearch = {
 
 // VitePress sends the source of the functions below to the browser, so they can't use anything else here.
 
+function termsOf(typed) {
+  const question = withCompounds(typed);
+  // A word in capitals, such as RESTORE, is the name of a command.
+  const topic = /[a-z]/.test(question) ? [topicTermOf(question)] : [];
+  return [...topic, ...synonymsOf(question), ...wordsOf(question)];
+}
+
+/** Joins the words that the manual writes as one: `backing up` and `back it up` become `backup`. */
+function withCompounds(question) {
+  const compounds = `back-up check-list dash-board down-time fail-over hot-spot key-space name-space
+    play-ground roll-back snap-shot time-out`;
+  return compounds.split(/\s+/).reduce((text, compound) => {
+    const [first, second] = compound.split('-');
+    const apart = new RegExp(
+      `(?<![\\w-])${first}(s|ed|ing)?(-| | it | them )${second}(?=s?\\b)`,
+      'gi',
+    );
+    return text.replace(apart, first + second);
+  }, question);
+}
+
+/**
+ * One term for a whole topic or question, whatever its endings and filler words. So `how to upgrade` and
+ * `upgrades` both lead to the topic's main section, although many others mention it.
+ */
+function topicTermOf(text) {
+  const words = wordsOf(text).filter((word) => /^(?!dkvs$)\w+$/i.test(word));
+  return words.length === 0 ? '' : `=#${words.map(stemOf).join('+')}`;
+}
+
 /** The manual's words for those in a question. A heading among them leads to its section. */
 function synonymsOf(question) {
   const synonyms = {
@@ -36,7 +72,6 @@ function synonymsOf(question) {
       'remote\\w*|bind|firewall|expose|(another|other) (machine|host|computer)s?',
     alternatives:
       'vs|versus|competitors?|comparison|compared?(?= (to|with))|zookeeper|consul|memcached|keydb|dragonfly|tikv|foundationdb',
-    backup: 'back(ing)? up',
     certificates: 'certs?',
     'change feed': 'notif\\w+|cdc|(watch|listen).* changes?',
     'change addresses': '(ip|hostname).* chang\\w+|(new|chang\\w+) .*(ip|hostname)',
@@ -60,7 +95,8 @@ function synonymsOf(question) {
     'export and import': 'dump|bulk|csv|seed data',
     failover: 'high(ly)? availab\\w+|ha',
     failures: 'troubleshoot\\w*|broken|not working|(won.?t|doesn.?t|fails to) start',
-    'find the program': '(biggest|largest) keys',
+    'find the program':
+      '(biggest|largest) keys|(most|frequently) (used|read|written|accessed|popular)',
     gateway: 'load balanc\\w+|connection string|nginx',
     'getting started': 'node(\\.?js)? version|quick ?start|tutorial|hello world',
     healthy: 'is (up|running|alive)|health ?checks?',
@@ -145,11 +181,15 @@ function wordsOf(text) {
   return [...names, ...flags, ...words, ...whole];
 }
 
-/** Cuts English endings, so that `deleting` finds `deletes`. */
+/** Cuts English endings, so that `deleting` finds `deletes`, and `hottest` finds `hot`. */
 function stemOf(word) {
   const lower = word.toLowerCase();
   if (/^(redis|moved|settings?|cases?)$|[^a-z]/.test(lower)) return lower;
+  // Only these words have degrees, unlike `request` or `leader`.
+  const degree =
+    /^(big|bus|fast|heav|high|hot|larg|long|low|nois|old|quick|short|slow|small)[gti]?(er|est)$/;
   return lower
+    .replace(degree, (all, stem) => (/i(er|est)$/.test(all) ? `${stem}y` : stem))
     .replace(/(?<=...)ie[sd]$/, 'y')
     .replace(/(?<=..[^su])s$/, '')
     .replace(/(?<=...[cp]t)ion$/, '')

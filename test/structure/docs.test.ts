@@ -60,8 +60,8 @@ describe('the documentation', () => {
   });
 
   it("has every section to which the site's search adds keywords", async () => {
-    const { KEYWORDS } = await import(join(ROOT, 'site/keywords.mjs'));
-    for (const [name, sections] of Object.entries<object>(KEYWORDS)) {
+    const { KEYWORDS, TOPICS } = await import(join(ROOT, 'site/keywords.mjs'));
+    for (const [name, sections] of [KEYWORDS, TOPICS].flatMap(Object.entries<object>)) {
       const anchors = anchorsIn(`docs/${name}.md`);
       for (const anchor of Object.keys(sections)) {
         assert.ok(anchors.includes(anchor), `site/keywords.mjs names ${name}#${anchor}`);
