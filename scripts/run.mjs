@@ -1,16 +1,17 @@
 #!/usr/bin/env node
 // Runs the npm scripts. Each works in a fresh checkout, because it first installs the tools and builds
-// the parts that it needs. npm runs `prepare` after an install in a checkout, before packing, during an
-// install from a git URL, and before the first `npx dkvs` in a checkout.
+// the parts that it needs. npm runs `prepare` after an install in a checkout, during an install from a git
+// URL, and before the first `npx dkvs` in a checkout. It runs `prepack` and `postpack` around packing.
 
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve as resolvePath } from 'node:path';
 import process from 'node:process';
 import { buildParts, MODULES, PACKAGE, PRODUCT } from './build/parts.mjs';
 import { checkout } from './checkout.mjs';
 import { BUNDLER, bundlerPackages, installBundler } from './install/bundler.mjs';
 import { needsInstall } from './install/freshness.mjs';
+import { hidePrepare, restorePrepare } from './package/packed-manifest.mjs';
 
 const [task = '', ...extra] = process.argv.slice(2);
 // JavaScript files instead of node_modules/.bin, which has shell scripts on Windows.
@@ -292,6 +293,13 @@ if (Number.parseInt(process.versions.node, 10) < 26) {
 }
 if (task === 'prepare') {
   await prepare();
+} else if (task === 'prepack') {
+  await prepare();
+  // Without its destination, npm fails before it runs `postpack`.
+  const destination = process.env['npm_config_pack_destination'] ?? '.';
+  if (existsSync(resolvePath(process.env['INIT_CWD'] ?? '.', destination))) hidePrepare(checkout);
+} else if (task === 'postpack') {
+  restorePrepare(checkout);
 } else if (Object.hasOwn(tasks, task)) {
   const [parts, perform] = tasks[task];
   checkArguments();

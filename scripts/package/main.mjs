@@ -7,6 +7,7 @@ import { join, relative } from 'node:path';
 import process from 'node:process';
 import { checkout } from '../checkout.mjs';
 import { debianPackage } from './debian.mjs';
+import { hidePrepare, restorePrepare } from './packed-manifest.mjs';
 
 /**
  * @param {string[]} args
@@ -32,7 +33,7 @@ export function runPackage(args) {
  */
 export function writePackages(root, folder) {
   mkdirSync(folder, { recursive: true });
-  const { filename, files } = pack(root, folder);
+  const { filename, files } = packWithoutPrepare(root, folder);
   const { name, bytes } = debianPackage(
     new Map(files.map(({ path }) => [path, readFileSync(join(root, path))])),
     releaseTime(root),
@@ -44,6 +45,16 @@ export function writePackages(root, folder) {
   });
   writeFileSync(join(folder, 'SHA256SUMS'), checksums.join(''));
   return { tarball: join(folder, filename), deb: join(folder, name) };
+}
+
+/** @type {typeof pack} */
+function packWithoutPrepare(root, folder) {
+  hidePrepare(root);
+  try {
+    return pack(root, folder);
+  } finally {
+    restorePrepare(root);
+  }
 }
 
 /**

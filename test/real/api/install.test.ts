@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   mkdirSync,
@@ -115,7 +115,9 @@ describe('DKVS, installed in an empty project,', () => {
       return new Map(paths.sort().map((path) => [path, readFileSync(join(folder, path))]));
     }) as [Map<string, Buffer>, Map<string, Buffer>];
     assert.deepEqual([...installed.keys()], [...expected.keys()]);
-    const manifest = JSON.parse(expected.get('package.json')!.toString());
+    const manifest = JSON.parse(
+      expected.get('package.json')!.toString().replace('"prepare-checkout":', '"prepare":'),
+    );
     for (const name of withoutInManifest) delete manifest[name];
     assert.deepEqual(JSON.parse(installed.get('package.json')!.toString()), manifest);
     expected.delete('package.json');
@@ -203,6 +205,20 @@ describe('DKVS, installed in an empty project,', () => {
         library,
       );
     }
+  });
+
+  it('draws no warning from npm, and its packing leaves the checkout as it was', () => {
+    const args = ['install', '--offline', '--no-audit', '--no-update-notifier', packedFile];
+    const { status, stderr } = spawnSync('npm', args, {
+      cwd: project('quiet'),
+      env,
+      encoding: 'utf8',
+    });
+    assert.deepEqual([status, stderr], [0, '']);
+    const scriptsIn = (folder: string) =>
+      JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).scripts;
+    assert.equal(scriptsIn(join(packed, 'node_modules', 'dkvs')).prepare, undefined);
+    assert.equal(scriptsIn(ROOT).prepare, 'node scripts/run.mjs prepare');
   });
 
   it('satisfies publint, and Are the Types Wrong in every kind of project', () => {

@@ -1,4 +1,5 @@
 import { cpSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { basename, delimiter, join } from 'node:path';
 import { ROOT } from '../../structure/sources.ts';
 
@@ -18,6 +19,10 @@ export function terminalEnv(...folders: readonly string[]): NodeJS.ProcessEnv {
 export function copySources(to: string): void {
   const isMade = (path: string) =>
     ['.git', 'build', 'site/build', 'dkvs-data'].some((name) => path === join(ROOT, name)) ||
-    basename(path) === 'node_modules';
+    /^(node_modules|package\.json\.\d+)$/.test(basename(path));
   cpSync(ROOT, to, { recursive: true, filter: (path) => !isMade(path) });
+  // Another test may be packing the checkout at this moment.
+  createRequire(import.meta.url)(join(ROOT, 'scripts/package/packed-manifest.mjs')).restorePrepare(
+    to,
+  );
 }
