@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { Player } from '../../src/playground/player.ts';
 import type { RecordedCall } from '../../src/playground/recording.ts';
 import { viewOf } from '../../src/playground/view.ts';
+import { shownReply } from '../../src/sim/reference/command-text.ts';
 import { slow } from '../amount.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -125,4 +126,27 @@ describe('a command that needs a connection of its own', () => {
       assert.ok(answer!.startsWith(expected), `${advice}: ${answer}`);
     }
   });
+});
+
+it('a violation shows replies without the marks of their types', () => {
+  const replies = [
+    '$1',
+    '$$a :b',
+    '$\xc3\xbc',
+    ':-2',
+    '+OK',
+    '-ERR no',
+    '(nil)',
+    '[$a b [:1 $] (nil)]',
+  ];
+  assert.deepEqual(replies.map(shownReply), [
+    '"1"',
+    '"$a :b"',
+    '"ü"',
+    '-2',
+    'OK',
+    '(error) ERR no',
+    '(nil)',
+    '["a b" [1 ""] (nil)]',
+  ]);
 });

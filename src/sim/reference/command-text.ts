@@ -1,4 +1,5 @@
-import { byteString, concatBytes, hex } from '../../base/bytes/bytes.ts';
+import { byteString, bytesOf, concatBytes, hex } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { formatDouble } from '../../base/numbers/double.ts';
 import { unpack } from '../../base/replies/packed-reply.ts';
 import { array, type Reply } from '../../base/replies/reply.ts';
@@ -329,6 +330,24 @@ export function replyText(reply: Reply): ReplyText {
       return `$${reply.bytes}`;
     default:
       throw new Error(`no command of the reference machine returns the reply ${reply.kind}`);
+  }
+}
+
+/** Formats a reply for a violation's message: `$1` becomes `"1"`, and `:1` becomes `1`. */
+export function shownReply(text: ReplyText): string {
+  switch (text[0]) {
+    case '$':
+      return JSON.stringify(utf8Decode(bytesOf(text.slice(1))));
+    case ':':
+    case '+':
+      return text.slice(1);
+    case '-':
+      return `(error) ${text.slice(1)}`;
+    case '[':
+      // An item ends at the brackets that close lists, or where the next item begins.
+      return text.replace(/(?<=[[ ])[$:+-].*?(?=\]*(?:$| [$:+[(-]))/gs, shownReply);
+    default:
+      return text;
   }
 }
 

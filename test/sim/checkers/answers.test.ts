@@ -74,7 +74,7 @@ describe('S7, S9, S22: state machines', () => {
     catches(
       'S22',
       () => harness.applyEntry(1, incr(1), integer(2)),
-      /:2 .* reference machine replies :1/,
+      /replies 2 .* reference machine replies 1/,
     );
   });
 
@@ -175,7 +175,7 @@ describe('R5: replies are true', () => {
     ];
     for (const at of [1, 2, 3]) harness.apply(1, at);
     harness.answer(one, ':1');
-    catches('R5', () => harness.answer(two, ':1'), /not yet delivered: :2/);
+    catches('R5', () => harness.answer(two, ':1'), /not yet delivered: 2/);
   });
 
   test('reports a command applied although a client was told that it is not', () => {
@@ -428,6 +428,6 @@ describe('R3: reads are applied before they are answered', () => {
     harness.beginTerm([entryOf(1, 1), get(2)]);
     const operation = harness.invoke('GET k');
     for (const at of [1, 2]) harness.apply(1, at);
-    catches('R3', () => harness.answer(operation, '$v'), /got the reply \$v/);
+    catches('R3', () => harness.answer(operation, '$v'), /got the reply "v"/);
   });
 });

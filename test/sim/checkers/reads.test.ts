@@ -146,7 +146,7 @@ describe('R11: stale reads', () => {
   });
 
   test('reports a value that the key never had', () => {
-    catches('R11', () => read(begin(), '$4'), /GET k returned \$4/);
+    catches('R11', () => read(begin(), '$4'), /GET k returned "4"/);
   });
 
   test('reports an age that is too low', () => {

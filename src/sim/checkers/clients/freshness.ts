@@ -1,7 +1,7 @@
 import type { Entry } from '../../../base/log/entry.ts';
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
-import { respText } from '../../reference/command-text.ts';
+import { respText, shownReply } from '../../reference/command-text.ts';
 import { keysOf } from '../../reference/commands.ts';
 import { inCapitals } from '../../reference/store.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';
@@ -105,8 +105,8 @@ export class FreshnessChecker extends CommandChecker {
     }
     throw new Violation(
       'R1',
-      `operation ${id}, ${args.join(' ')}, returns ${text}, but the key had no such value from ` +
-        `entry ${floor}, which a client had seen before, to entry ${this.appliedIndex}`,
+      `operation ${id}, ${args.join(' ')}, returns ${shownReply(text)}, but the key had no such ` +
+        `value from entry ${floor}, which a client had seen before, to entry ${this.appliedIndex}`,
     );
   }
 

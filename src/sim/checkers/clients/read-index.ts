@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, type SimRead, Violation } from '../../observer.ts';
-import { respText } from '../../reference/command-text.ts';
+import { respText, shownReply } from '../../reference/command-text.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';
 import { UNKNOWN } from '../run-history/partial-reference.ts';
 import { CommandChecker } from './command-checker.ts';
@@ -76,9 +76,9 @@ export class ReadIndexChecker extends CommandChecker {
     }
     throw new Violation(
       'R3',
-      `operation ${id}, ${args.join(' ')}, got the reply ${text}, but no entry after ${floor} with ` +
-        `this read gave it, nor did a node that had applied ${floor} (applied up to ` +
-        `${this.appliedIndex})`,
+      `operation ${id}, ${args.join(' ')}, got the reply ${shownReply(text)}, but no entry after ` +
+        `${floor} with this read gave it, nor did a node that had applied ${floor} ` +
+        `(applied up to ${this.appliedIndex})`,
     );
   }
 

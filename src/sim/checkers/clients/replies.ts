@@ -2,7 +2,7 @@ import type { Entry } from '../../../base/log/entry.ts';
 import type { Outcome } from '../../../client/outcome.ts';
 import { findsNothing } from '../../linearizability/attempts.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
-import { loggedText, respText } from '../../reference/command-text.ts';
+import { loggedText, respText, shownReply } from '../../reference/command-text.ts';
 import { NIL } from '../../reference/store.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';
 import { CommandChecker } from './command-checker.ts';
@@ -113,8 +113,9 @@ export class ReplyChecker extends CommandChecker {
     if (words[0] === 'ONCE' && deliver(this.outcomes, text)) return;
     throw new Violation(
       'R5',
-      `operation ${id}, ${words.join(' ')}, got the reply ${text}, but no entry with this command ` +
-        `gave it (${applied} applied, replies not yet delivered: ${undelivered.join(', ')})`,
+      `operation ${id}, ${words.join(' ')}, got the reply ${shownReply(text)}, but no entry with ` +
+        `this command gave it (${applied} applied, replies not yet delivered: ` +
+        `${undelivered.map(shownReply).join(', ')})`,
     );
   }
 

@@ -3,6 +3,7 @@ import type { SnapshotInfo } from '../../../base/log/snapshot.ts';
 import type { Message } from '../../../raft/messages.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, type SimStaleRead, Violation } from '../../observer.ts';
+import { shownReply } from '../../reference/command-text.ts';
 import { NIL, type ReplyText } from '../../reference/store.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';
 import { CommandChecker } from './command-checker.ts';
@@ -125,7 +126,9 @@ export class StaleReadChecker extends CommandChecker {
       this.floors.set(connection, index);
       return;
     }
-    const replies = seen.map(({ args, reply }) => `${args.join(' ')} returned ${reply}`);
+    const replies = seen.map(
+      ({ args, reply }) => `${args.join(' ')} returned ${shownReply(reply)}`,
+    );
     const age = ageMs === null ? 'no age' : `an age of ${ageMs} ms`;
     throw new Violation(
       'R11',

@@ -5,7 +5,7 @@ import type { Reply } from '../../../base/replies/reply.ts';
 import { mix } from '../../../kv/murmur3.ts';
 import { SKIPPED } from '../../../kv/skipped-reads.ts';
 import { type SimNode, Violation } from '../../observer.ts';
-import { replyText } from '../../reference/command-text.ts';
+import { replyText, shownReply } from '../../reference/command-text.ts';
 import { agrees } from '../../reference/store.ts';
 import { Checker } from '../checker.ts';
 import { crcOf } from '../run-history/log-model.ts';
@@ -102,8 +102,8 @@ export class StateMachineChecker extends Checker {
     if (isComparable && !agrees(replyText(reply), replies[index]!)) {
       throw new Violation(
         'S22',
-        `${node.name} replies ${replyText(reply)} to ${words.join(' ')} (entry ${index}), but ` +
-          `another node replied ${replies[index]}`,
+        `${node.name} replies ${shownReply(replyText(reply))} to ${words.join(' ')} ` +
+          `(entry ${index}), but another node replied ${shownReply(replies[index]!)}`,
       );
     }
     this.checkHash(node, 'S22', index);
@@ -126,12 +126,12 @@ export class StateMachineChecker extends Checker {
     hash: number,
   ): void {
     const { expected, isReferenceComplete, reference, replies } = this.runHistory;
-    const text = replies[index];
-    if (expected !== UNKNOWN && !agrees(text!, expected)) {
+    const text = replies[index]!;
+    if (expected !== UNKNOWN && !agrees(text, expected)) {
       throw new Violation(
         'S22',
-        `${node.name} replies ${text} to ${words?.join(' ')} (entry ${index}), but the reference ` +
-          `machine replies ${expected}`,
+        `${node.name} replies ${shownReply(text)} to ${words?.join(' ')} (entry ${index}), but the ` +
+          `reference machine replies ${shownReply(expected)}`,
       );
     }
     if (index % HASH_EVERY !== 0 || !isReferenceComplete) return;
