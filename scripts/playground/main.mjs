@@ -43,7 +43,10 @@ export async function bundlePlayground(root) {
   const files = await bundleClusters(root, WORKER, {
     outdir: folder,
     minify: true,
-    entryPoints: [{ in: 'src/playground-page/main.ts', out: 'main' }],
+    entryPoints: [
+      { in: 'src/playground-page/main.ts', out: 'main' },
+      { in: 'src/playground-page/theme.ts', out: 'theme' },
+    ],
   });
   const read = (file) => readFileSync(join(root, file), 'utf8');
   const html = (name) => read(`src/playground-page/${name}`).replace('POLICY', PLAYGROUND_POLICY);

@@ -5,7 +5,7 @@ import { majorityWarning } from './state/majority-warning.ts';
 import { RecentSamples } from './state/recent-samples.ts';
 import { Tour } from './state/tour.ts';
 import { showCharts } from './views/charts.ts';
-import { byId, setText } from './views/dom.ts';
+import { byId, ignoreSecondClicks, setText } from './views/dom.ts';
 import { showEvents } from './views/event-list.ts';
 import { showGateway } from './views/gateway-row.ts';
 import { showHeadline } from './views/headline.ts';
@@ -136,14 +136,7 @@ setInterval(() => {
 }, STATS_MS);
 
 for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
-// The second click of a double click would hit the button that has replaced the first one.
-addEventListener(
-  'click',
-  (event) => {
-    if (event.detail > 1 && (event.target as Element).closest(ACTING)) event.stopPropagation();
-  },
-  { capture: true },
-);
+ignoreSecondClicks(ACTING);
 for (const link of document.querySelectorAll<HTMLAnchorElement>('.pages a')) {
   link.addEventListener('click', (event) => {
     if (!isTrafficRunning() || event.ctrlKey || event.metaKey || event.shiftKey) return;

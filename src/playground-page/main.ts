@@ -1,10 +1,11 @@
-import { byId, element, setText } from '../page/views/dom.ts';
+import { byId, element, ignoreSecondClicks, setText } from '../page/views/dom.ts';
 import type { Action } from '../playground/actions.ts';
 import type { RecordedMessage } from '../playground/recording.ts';
 import { isRuleName, type RuleName } from '../playground/rules.ts';
 import { SCENE_NAMES, SCENES, type SceneName, sceneAfter } from '../playground/scenes/scenes.ts';
 import type { PlaybackState, Speed } from '../playground/worker-messages.ts';
 import { ClusterWorker } from './cluster-worker.ts';
+import { listenForShortcuts } from './shortcuts.ts';
 import { Diagram } from './views/diagram.ts';
 import { Inspector } from './views/inspector.ts';
 import { Legend } from './views/legend.ts';
@@ -50,18 +51,23 @@ let addressedMs = 0;
 let written = '';
 
 function show(playback: PlaybackState): void {
-  const { isPlaying, scene, view, without } = playback;
+  const { goalMs, isPlaying, scene, unread, view, without } = playback;
   if (isFirst) {
     simRun.hidden = scene !== null;
     scenes.value = scene ?? '';
     byId('try').hidden = scene === null;
+    byId('notice').hidden = unread.length === 0;
+    setText(
+      byId('notice'),
+      `These parts of the link are invalid, and were left out: ${unread.join(', ')}`,
+    );
     document.title = `${scenes.selectedOptions[0]!.text} · Raft playground · DKVS`;
   }
   legend.update(view, isFirst);
   isFirst = false;
   latest = playback;
   setText(byId('headline'), view.status.headline);
-  setText(byId('summary'), view.status.text);
+  setText(byId('summary'), goalMs === null ? view.status.text : replayText(view.atMs, goalMs));
   byId('status').dataset['tone'] = view.status.tone;
   storyPanel.update(playback);
   showVerdicts(view, goTo);
@@ -73,12 +79,17 @@ function show(playback: PlaybackState): void {
   showLinks(view, scene !== null, act);
   showRules(without, openScene);
   setText(byId('play'), isPlaying ? 'Pause' : 'Play');
-  moment.max = `${view.latestMs}`;
-  if (document.activeElement !== moment || isPlaying) moment.value = `${view.atMs}`;
-  setText(byId('clock'), `${(view.atMs / 1000).toFixed(3)} s`);
+  moment.max = `${Math.max(view.latestMs, goalMs ?? 0)}`;
+  if (document.activeElement !== moment || isPlaying) moment.value = `${goalMs ?? view.atMs}`;
+  setText(byId('clock'), clockText(view.atMs));
   setText(byId('proof'), `${view.events} events, hash ${view.hash}`);
   writeAddress(playback);
 }
+
+const clockText = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
+
+const replayText = (atMs: number, goalMs: number): string =>
+  `Replaying up to ${clockText(goalMs)}: ${Math.floor((100 * atMs) / goalMs)} %`;
 
 function showAgain(): void {
   if (latest !== null && !isFirst) show(latest);
@@ -171,16 +182,8 @@ byId('copy').addEventListener('click', async () => {
   setText(byId('copy'), text ?? 'It is in the address bar');
   setTimeout(() => setText(byId('copy'), 'Copy link'), COPIED_MS);
 });
-addEventListener('keydown', (event) => {
-  const isBusy = event.ctrlKey || event.metaKey || event.altKey;
-  // Input fields handle all keys themselves, and a focused button handles the space bar.
-  const users = event.key === ' ' ? 'input, select, button, summary' : 'input, select';
-  const isElsewhere = (event.target as Element).closest(users) !== null;
-  const key = keys[event.key];
-  if (key === undefined || isBusy || isElsewhere) return;
-  event.preventDefault();
-  key();
-});
+listenForShortcuts(keys);
+ignoreSecondClicks('.action, .link, .suggestion, .next-scene');
 byId('diagram').append(diagram.canvas.element);
 narrow.addEventListener('change', showAgain);
 addEventListener('hashchange', openAddress);

@@ -5,6 +5,7 @@ import { UsageError } from '../client/errors.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { resolveCommand } from '../protocol/commands/command-table.ts';
 import { pageHelp } from '../protocol/commands/help.ts';
+import type { Explanation } from '../protocol/explain.ts';
 import { splitInline, withQuotingHint } from '../protocol/resp/typed-line.ts';
 import type { TypedCommands } from '../sim/checkers/run-history/typed-commands.ts';
 import { SimClientTransport } from '../sim/clients/client-transport.ts';
@@ -14,7 +15,7 @@ import { SimClock } from '../sim/platform/clock.ts';
 import { SimProcess } from '../sim/platform/process.ts';
 import type { World } from '../sim/world.ts';
 import { answerText, memberAnswerText } from './answer-text.ts';
-import { startMachine } from './machines.ts';
+import { serverNamed, startMachine } from './machines.ts';
 import type { RecordedCall, Recording } from './recording.ts';
 import { connectionRefusal, playgroundRefusal } from './refusals.ts';
 import { hasMajorityWithSpace } from './status.ts';
@@ -68,6 +69,7 @@ export class Callers {
       this.recording.answer(recorded, outcome, text);
       report(outcome);
       if (outcome.kind !== 'reply') return;
+      if (isExplained) recorded.arrivedAtMs = arrivalIn(text, this.world);
       if (change?.args[0] === 'ADD') startMachine(this.world, change.args[1]!, outcome.value);
       if (isWrite(args.slice(isExplained ? 1 : 0)) && !hasMajorityWithSpace(this.world)) {
         recorded.note = RESERVED;
@@ -129,6 +131,14 @@ export class Callers {
  *  again. The command's name has to stay a string. */
 const argumentOf = (word: string, at: number): string | Uint8Array =>
   at > 0 && /[\x80-\xff]/.test(word) ? bytesOf(word) : word;
+
+/** The simulated time at which an explained command reached the leader, whose clock is a little off. */
+function arrivalIn(reply: string, world: World): number | null {
+  if (!reply.startsWith('{')) return null;
+  const { arrivedMs, leader }: Explanation = JSON.parse(reply);
+  const server = serverNamed(world, leader);
+  return server === null ? null : world.nowMs - (server.wallMs - arrivedMs);
+}
 
 function isWrite(args: readonly string[]): boolean {
   const spec = resolveCommand(args.map(bytesOf));

@@ -1,6 +1,7 @@
 import { utf8Decode } from '../base/bytes/utf8.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import { type Command, decodeCommand } from '../kv/commands/command.ts';
+import type { OwnEntry } from './own-entries.ts';
 
 const TEXT_MAX = 16;
 const texts = new WeakMap<Entry, string>();
@@ -16,17 +17,27 @@ export function entryText(entry: Entry): string {
   return text;
 }
 
+const OWN_COMMANDS: Partial<Record<Command['kind'], OwnEntry>> = {
+  tick: 'clock',
+  timesettled: 'clock',
+  timestep: 'clock',
+  subscribercounts: 'subscribers',
+  statecheck: 'check',
+  outcome: 'outcome',
+};
+
 function textOf({ record, type }: Entry): string {
   switch (type) {
     case EntryType.Noop:
-      return 'no-op';
+      return 'no-op' satisfies OwnEntry;
     case EntryType.Configuration:
-      return 'config';
+      return 'config' satisfies OwnEntry;
     case EntryType.FeatureLevel:
-      return 'level';
+      return 'level' satisfies OwnEntry;
     default: {
       const command = decodeCommand(record, ENTRY_HEADER_BYTES);
-      return typeof command === 'string' ? 'command' : commandText(command);
+      if (typeof command === 'string') return 'command';
+      return OWN_COMMANDS[command.kind] ?? commandText(command);
     }
   }
 }
@@ -39,14 +50,6 @@ function commandText(command: Command): string {
       return `${utf8Decode(command.key)}=${utf8Decode(command.value.subarray(0, 4 * TEXT_MAX))}`;
     case 'incrby':
       return `${utf8Decode(command.key)}${command.delta < 0 ? '' : '+'}${command.delta}`;
-    case 'tick':
-    case 'timesettled':
-    case 'timestep':
-      return 'clock';
-    case 'subscribercounts':
-      return 'subscribers';
-    case 'statecheck':
-      return 'check';
     case 'lpush':
       return `${command.atEnd ? 'rpush' : 'lpush'} ${utf8Decode(command.key)}`;
     case 'lpop':

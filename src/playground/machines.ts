@@ -21,12 +21,28 @@ export function nextName(world: World): string {
 
 export const addressOf = (name: string): string => `${name}:7001@17001`;
 
+export const isCut = ({ network }: World, a: SimServer, b: SimServer): boolean =>
+  !network.passes(a.host, b.host) || !network.passes(b.host, a.host);
+
+const membersOf = ({ servers }: World): readonly SimServer[] =>
+  servers.filter((server) => exists(server) && !server.hasLeft);
+
+/** Whether all links between a node and the other members are cut. */
+export function isCutOff(world: World, server: SimServer): boolean {
+  const others = membersOf(world).filter((other) => other !== server);
+  return others.length > 0 && others.every((other) => isCut(world, server, other));
+}
+
 /** Sets up and starts the machine of a new member, as an operator would. @param reply to MEMBER ADD */
 export function startMachine(world: World, name: string, reply: RespValue): void {
   const [id, configuration] = reply.kind === 'array' ? reply.items : [];
   if (id?.kind !== 'integer' || configuration?.kind !== 'bulk') return;
   // The machine may exist already, if the visitor has asked twice before the first reply.
   if (serverNamed(world, name) !== null) return;
+  const cutOff = membersOf(world).filter((server) => isCutOff(world, server));
   world.fleet.join(idOf(id.value), configuration.bytes);
-  world.servers[Number(id.value) - 1]!.startLater(1);
+  const added = world.servers[Number(id.value) - 1]!;
+  // A node that is cut off doesn't reach the new machine either.
+  for (const { host } of cutOff) world.network.cut(host, added.host);
+  added.startLater(1);
 }

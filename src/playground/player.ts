@@ -15,6 +15,8 @@ const KEPT_MAX = 6;
 /** The limit on the simulated time of a scene. Each needs only a few seconds. */
 const SCENE_MAX_MS = 30_000;
 const SCOUT_STEP_MS = 100;
+/** A jump replays this much at a time, so that the page can show its progress. */
+const JUMP_SLICE_MS = 30_000;
 /** One step skips at most this much time if nothing visible happens. */
 const STEP_MAX_MS = 2000;
 
@@ -39,6 +41,8 @@ export class Player {
   private done = 0;
   /** The latest time that the visitor has seen in this story. */
   latestMs = 0;
+  /** The goal of a jump that is under way; null if none is. */
+  goalMs: number | null = null;
   private checkpoints: Checkpoint[] = [];
   /** The checkpoint that is being prepared; null if none is. */
   private preparing: Checkpoint | null = null;
@@ -49,7 +53,7 @@ export class Player {
     this.simulation = this.newSimulation();
     this.captionsMs = this.scout();
     // A scene skips the cluster's start-up, up to its first caption.
-    this.goTo(atMs ?? this.captionsMs[0] ?? 0);
+    this.jump(atMs ?? this.captionsMs[0] ?? 0);
   }
 
   /** Whether the visitor has done something up to this moment. */
@@ -61,9 +65,11 @@ export class Player {
     return exactly(this.simulation.atMs);
   }
 
-  /** The story up to this moment. */
+  /** The story up to this moment, or up to the goal of a jump that is under way. */
   get story(): Omit<Story, 'without'> {
-    return { begins: this.begins, actions: this.actions.slice(0, this.done), atMs: this.atMs };
+    const { actions, begins, done, goalMs } = this;
+    if (goalMs === null) return { begins, actions: actions.slice(0, done), atMs: this.atMs };
+    return { begins, actions: actions.filter(({ atMs }) => atMs <= goalMs), atMs: goalMs };
   }
 
   advance(toMs: number): void {
@@ -72,6 +78,12 @@ export class Player {
 
   /** Goes to any moment, earlier or later. */
   goTo(atMs: number): void {
+    this.jump(atMs);
+    while (this.goalMs !== null) this.continueJump();
+  }
+
+  /** Begins to go to any moment. If `goalMs` is set afterwards, `continueJump` does the rest. */
+  jump(atMs: number): void {
     const to = Math.max(0, exactly(atMs));
     if (to < this.atMs) {
       const nearest = this.checkpoints.findLast(({ simulation }) => simulation.atMs <= to);
@@ -79,7 +91,20 @@ export class Player {
       this.simulation = nearest?.simulation ?? this.newSimulation();
       this.done = nearest?.done ?? 0;
     }
-    this.play(to);
+    this.goalMs = to;
+    this.continueJump();
+  }
+
+  continueJump(): void {
+    const goalMs = this.goalMs!;
+    const toMs = Math.min(goalMs, exactly(this.atMs + JUMP_SLICE_MS));
+    this.play(toMs);
+    if (toMs === goalMs || this.simulation.isOver) this.stopJump();
+  }
+
+  /** Stays at the moment that a jump has reached. */
+  stopJump(): void {
+    this.goalMs = null;
   }
 
   /** Advances to the next visible event. */
@@ -102,7 +127,7 @@ export class Player {
       ...recording.calls.flatMap(({ answeredAtMs, askedAtMs }) => [askedAtMs, answeredAtMs ?? 0]),
       ...recording.syncs.all.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? 0]),
     ].map(momentAfter);
-    this.goTo(Math.max(0, ...moments.filter((ms) => ms < now)));
+    this.jump(moments.reduce((latest, ms) => (ms < now ? Math.max(latest, ms) : latest), 0));
   }
 
   /** Performs an action now. If the visitor has gone back, the actions after this time are discarded. */
@@ -133,7 +158,10 @@ export class Player {
       (a, b) => a.simulation.atMs - b.simulation.atMs,
     );
     this.preparing = null;
-    if (this.checkpoints.length > KEPT_MAX) this.checkpoints.shift();
+    if (this.checkpoints.length <= KEPT_MAX) return true;
+    // After a jump far back, the oldest checkpoint is the new one, and the later ones aren't needed.
+    if (this.checkpoints.at(-1)!.simulation.atMs > this.atMs - APART_MS / 2) this.checkpoints.pop();
+    else this.checkpoints.shift();
     return true;
   }
 

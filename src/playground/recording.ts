@@ -13,6 +13,7 @@ import {
   type StopKind,
 } from '../sim/observer.ts';
 import { answerText } from './answer-text.ts';
+import type { Disks } from './disks.ts';
 import { entryText } from './entry-text.ts';
 import { fieldsOf, type MessageFields, sayMessage } from './message-text.ts';
 import type { Delivery, MessageFilter } from './wire.ts';
@@ -42,6 +43,8 @@ export interface RecordedCall {
   readonly client: string;
   readonly line: string;
   readonly askedAtMs: number;
+  /** When the leader got the command, if the reply to EXPLAIN tells that; null otherwise. */
+  arrivedAtMs: number | null;
   answeredAtMs: number | null;
   answer: string | null;
   outcome: Outcome['kind'] | null;
@@ -66,8 +69,8 @@ export interface RecordedPeriod {
 /** An index and a term name one entry, whichever log has it (§5.3). */
 export const placeInLogs = (index: number, term: number): string => `${index} ${term}`;
 
-/** At least this many messages, calls, states and syncs are kept. */
-const KEPT_MAX = 600;
+/** The diagram draws at most this many messages, calls, states or periods, so that a frame stays quick. */
+const DRAWN_MAX = 2500;
 
 /**
  * Records the messages, client calls, roles and disk syncs of a simulation, for the page's timeline. It
@@ -100,12 +103,14 @@ export class Recording extends Observer implements MessageFilter {
   private readonly acknowledged = new Map<string, number>();
   private readonly recordsWorkload: boolean;
   private readonly operations = new Map<SimOperation, RecordedCall>();
+  private readonly disks: Disks;
   private world: SimWorldView | null = null;
   private lastId = 0;
 
   /** @param recordsWorkload whether the simulation has clients of its own, as a run of `dkvs sim` does */
-  constructor(recordsWorkload: boolean) {
+  constructor(recordsWorkload: boolean, disks: Disks) {
     super();
+    this.disks = disks;
     this.recordsWorkload = recordsWorkload;
   }
 
@@ -148,10 +153,28 @@ export class Recording extends Observer implements MessageFilter {
     if (state === null) return;
     const { durability, hardState, log } = state;
     const isWriting =
-      durability.stableIndex < log.lastIndex ||
+      this.disks.lastSynced(node, state) < log.lastIndex ||
       durability.durable.currentTerm < hardState.currentTerm ||
       !durability.isVoteDurable(hardState);
     this.syncs.set(node.id, isWriting);
+  }
+
+  /** A node that doesn't wait for its sync takes no step when the sync ends. */
+  override durable(node: SimNode): void {
+    if (node.raftState?.durability.stableIndex === node.raftState?.log.lastIndex)
+      this.stepped(node);
+  }
+
+  /** How much of the last `wantedMs` the diagram can draw completely. In a busy run, that is less. */
+  drawableMs(wantedMs: number): number {
+    const firstDrawnMs = [
+      this.messages.at(-DRAWN_MAX)?.sentAtMs,
+      this.calls.at(-DRAWN_MAX)?.askedAtMs,
+      this.states.at(-DRAWN_MAX)?.atMs,
+      this.syncs.all.at(-DRAWN_MAX)?.fromMs,
+      this.pauses.all.at(-DRAWN_MAX)?.fromMs,
+    ].filter((ms) => ms !== undefined);
+    return Math.min(wantedMs, ...firstDrawnMs.map((ms) => Math.max(1, this.nowMs - ms)));
   }
 
   /** Records the clients of a run of `dkvs sim`. The clients of a scene use `call` instead. */
@@ -180,6 +203,7 @@ export class Recording extends Observer implements MessageFilter {
       client,
       line,
       askedAtMs: this.nowMs,
+      arrivedAtMs: null,
       answeredAtMs: null,
       answer: null,
       outcome: null,
@@ -271,7 +295,10 @@ export class Recording extends Observer implements MessageFilter {
   }
 
   private state({ id: node }: SimNode, state: RecordedState['state']): void {
-    this.states = kept(this.states, { atMs: this.nowMs, node, state });
+    const all = this.states;
+    const latest = kept(all, { atMs: this.nowMs, node, state });
+    // A node's line needs its last state, however old that is.
+    if (latest !== all) this.states = statesSince(all, latest[0]!.atMs);
   }
 }
 
@@ -302,5 +329,12 @@ class Periods {
 /** Appends an item, and drops the oldest ones when there are too many. */
 function kept<One>(all: One[], added: One): One[] {
   all.push(added);
-  return all.length > 2 * KEPT_MAX ? all.slice(-KEPT_MAX) : all;
+  return all.length > 2 * DRAWN_MAX ? all.slice(-DRAWN_MAX) : all;
+}
+
+/** The states since `fromMs`, and for each node the last one before that. */
+export function statesSince(states: readonly RecordedState[], fromMs: number): RecordedState[] {
+  const before = new Map<number, RecordedState>();
+  for (const state of states) if (state.atMs < fromMs) before.set(state.node, state);
+  return [...before.values(), ...states.filter(({ atMs }) => atMs >= fromMs)];
 }

@@ -3,7 +3,7 @@ import { Pace } from './pace.ts';
 import { Player } from './player.ts';
 import type { Scene } from './scenes/scene.ts';
 import { SCENES, type SceneName } from './scenes/scenes.ts';
-import { storyOf, storyText } from './story.ts';
+import { storyOf, storyText, unreadParts } from './story.ts';
 import { viewOf } from './view.ts';
 import type { PlaybackState, Progress, Request } from './worker-messages.ts';
 
@@ -16,6 +16,7 @@ export class Session {
   private readonly player: Player;
   private readonly scene: SceneName | null;
   private readonly without: ReturnType<typeof storyOf>['without'];
+  private readonly unread: readonly string[];
   private readonly pace = new Pace();
   /** The state of playback. `resting` means that time has stopped at the scene's result until the visitor
    *  acts. */
@@ -26,6 +27,7 @@ export class Session {
     this.player = new Player(story);
     this.scene = typeof story.begins === 'string' ? story.begins : null;
     this.without = story.without;
+    this.unread = unreadParts(link);
     // A link to a certain time opens paused at that time.
     this.state = !isStill && story.atMs === null ? 'playing' : 'paused';
     this.arrived();
@@ -33,6 +35,8 @@ export class Session {
 
   receive(request: Exclude<Request, { readonly kind: 'open' }>): void {
     const { pace, player } = this;
+    // The visitor's next request applies to the moment that the page shows.
+    if (request.kind !== 'speed') player.stopJump();
     switch (request.kind) {
       case 'play':
         this.state = request.isPlaying ? 'playing' : 'paused';
@@ -47,7 +51,7 @@ export class Session {
         break;
       case 'go':
         if (this.state === 'resting') this.state = 'playing';
-        player.goTo(request.atMs);
+        player.jump(request.atMs);
         break;
       case 'do':
         if (!player.perform(request.action)) return;
@@ -59,8 +63,13 @@ export class Session {
 
   /** Lets time pass. @returns whether the page has to show something else */
   tick(elapsedMs: number): boolean {
-    if (this.state !== 'playing') return false;
     const { pace, player } = this;
+    if (player.goalMs !== null) {
+      player.continueJump();
+      this.arrived();
+      return true;
+    }
+    if (this.state !== 'playing') return false;
     const { simulation } = player;
     const hadVerdict = simulation.monitor.verdicts.length > 0;
     // However fast time passes, it stops at the next caption.
@@ -76,22 +85,24 @@ export class Session {
     return true;
   }
 
-  /** Prepares checkpoints while the worker is idle. @returns whether there is more to prepare */
+  /** Prepares checkpoints while the worker is idle. @returns whether more work is waiting */
   prepare(): boolean {
-    return this.player.prepare();
+    return this.player.goalMs !== null || this.player.prepare();
   }
 
   get playback(): PlaybackState {
     const { pace, player, scene, without } = this;
-    const { windowMs } = pace;
+    const windowMs = player.simulation.recording.drawableMs(pace.windowMs);
     return {
       view: viewOf(player, windowMs),
       progress: this.progress,
       windowMs,
-      isPlaying: this.state === 'playing',
+      isPlaying: this.state === 'playing' || player.goalMs !== null,
+      goalMs: player.goalMs,
       scene,
       without,
       story: storyText({ ...player.story, without }),
+      unread: this.unread,
     };
   }
 

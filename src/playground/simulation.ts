@@ -1,4 +1,5 @@
 import { allCheckers } from '../sim/checkers/checkers.ts';
+import { RunHistory } from '../sim/checkers/run-history/run-history.ts';
 import { TypedCommands } from '../sim/checkers/run-history/typed-commands.ts';
 import { Observer, type SimNode } from '../sim/observer.ts';
 import type { Plan } from '../sim/plan.ts';
@@ -6,6 +7,7 @@ import { TraceLog } from '../sim/trace-log.ts';
 import { World } from '../sim/world.ts';
 import { type Action, type ActionTarget, perform } from './actions.ts';
 import { Callers } from './callers.ts';
+import { Disks } from './disks.ts';
 import { InvariantMonitor } from './invariant-monitor.ts';
 import { momentAfter } from './moment.ts';
 import { Recording } from './recording.ts';
@@ -34,6 +36,7 @@ export type Script = (simulation: Simulation) => Generator<WaitCondition, void, 
 export class Simulation implements ActionTarget {
   readonly world: World;
   readonly recording: Recording;
+  readonly disks: Disks;
   readonly callers: Callers;
   readonly monitor: InvariantMonitor;
   /** The last known Raft state of each node, by id. It is kept when the node's process ends. */
@@ -60,7 +63,8 @@ export class Simulation implements ActionTarget {
     const typed = new TypedCommands(plan.limits);
     const usual = allCheckers(this.isSimRun ? null : typed);
     this.monitor = new InvariantMonitor([...usual, ...checkers], moment);
-    this.recording = new Recording(this.isSimRun);
+    this.disks = new Disks(usual.find((checker) => checker instanceof RunHistory)!);
+    this.recording = new Recording(this.isSimRun, this.disks);
     const lastStates = new LastStates(this.cores);
     const world = new World(plan, [this.log, ...this.monitor.members, this.recording, lastStates]);
     this.world = world;

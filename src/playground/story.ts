@@ -39,34 +39,55 @@ export function storyText({ atMs, begins, actions, without }: Story): string {
 export const linkTo = (run: RunSettings, ms: number): string =>
   storyText({ begins: run, without: null, actions: [], atMs: momentAfter(ms) });
 
-/** Decodes a URL fragment. Unknown parts are ignored, so that old links still show something. */
+/** Decodes a URL fragment without its `unreadParts`, so that a damaged link still shows something. */
 export function storyOf(text: string): Story {
-  const fields = text
-    .replace(/^#/, '')
-    .split('&')
-    .map((part): [string, string] => {
-      const at = part.indexOf('=');
-      return at < 0 ? [part, ''] : [part.slice(0, at), part.slice(at + 1)];
-    });
+  const fields = partsOf(text).filter(isReadable).map(nameAndValue);
   const fieldOf = (name: string) => fields.find(([field]) => field === name)?.[1] ?? '';
   const scene = fieldOf('scene');
   const without = fieldOf('without');
   const at = fieldOf('at');
   const sim = fieldOf('sim');
   return {
-    begins: COUNT.test(sim) ? runOf(Number(sim), fieldOf) : isSceneName(scene) ? scene : 'free',
+    begins: sim !== '' ? runOf(Number(sim), fieldOf) : isSceneName(scene) ? scene : 'free',
     without: isRuleName(without) ? without : null,
     actions: fields.flatMap(([name, value]) => (name === 'do' ? actionOf(value) : [])),
-    atMs: isMoment(at) ? exactly(Number(at)) : null,
+    atMs: at === '' ? null : exactly(Number(at)),
   };
 }
 
-const COUNT = /^\d{1,15}$/;
-/** A link may point to the first hour only. Replaying more would keep the visitor waiting too long. */
-const MOMENT_MAX_MS = 3_600_000;
+/** The parts of a URL fragment that `storyOf` leaves out. */
+export const unreadParts = (text: string): readonly string[] =>
+  partsOf(text).filter((part) => !isReadable(part));
 
-const isMoment = (text: string): boolean =>
-  /^\d{1,7}(\.\d+)?$/.test(text) && Number(text) <= MOMENT_MAX_MS;
+const partsOf = (text: string): readonly string[] => text.replace(/^#/, '').match(/[^&]+/g) ?? [];
+
+function nameAndValue(part: string): readonly [name: string, value: string] {
+  const at = part.indexOf('=');
+  return at < 0 ? [part, ''] : [part.slice(0, at), part.slice(at + 1)];
+}
+
+const isMoment = (text: string): boolean => /^\d{1,12}(\.\d+)?$/.test(text);
+const isCountUpTo = (max: number) => (text: string) =>
+  /^[1-9]\d*$/.test(text) && Number(text) <= max;
+
+/** For each field of a link, whether a value is valid. The counts have the limits of `dkvs sim`. */
+const FIELDS = new Map<string, (value: string) => boolean>([
+  ['scene', isSceneName],
+  ['without', isRuleName],
+  ['do', (value) => actionOf(value).length > 0],
+  ['at', isMoment],
+  ['sim', (value) => /^\d+$/.test(value) && Number.isSafeInteger(Number(value))],
+  ['seconds', isCountUpTo(100_000)],
+  ['nodes', isCountUpTo(7)],
+  ['operations', isCountUpTo(10_000)],
+  ['faults', (value) => /^(none|\d+(,\d+)*)$/.test(value)],
+  ['judges', (value) => value === 'LIN' || value === 'all'],
+]);
+
+function isReadable(part: string): boolean {
+  const [name, value] = nameAndValue(part);
+  return FIELDS.get(name)?.(value) === true;
+}
 
 function actionOf(value: string): readonly TimedAction[] {
   const [at = '', name = '', ...words] = value.split('~').map(unescaped);
@@ -101,16 +122,13 @@ function runParts(run: RunSettings): [string, string][] {
 }
 
 function runOf(seed: number, fieldOf: (name: string) => string): RunSettings {
-  const count = (name: string, otherwise: number, max: number) => {
-    const text = fieldOf(name);
-    return COUNT.test(text) ? Math.min(Math.max(Number(text), 1), max) : otherwise;
-  };
+  const count = (name: string, otherwise: number) => Number(fieldOf(name) || otherwise);
   const faults = fieldOf('faults');
   return {
     seed,
-    seconds: count('seconds', defaultSettings.seconds, MOMENT_MAX_MS / 1000),
-    nodes: count('nodes', 0, 7),
-    operationsPerSecond: count('operations', defaultSettings.operationsPerSecond, 10_000),
+    seconds: count('seconds', defaultSettings.seconds),
+    nodes: count('nodes', 0),
+    operationsPerSecond: count('operations', defaultSettings.operationsPerSecond),
     onlyFaults: faults === '' ? null : (faults.match(/\d+/g) ?? []).map(Number),
     checkers: fieldOf('judges') === 'LIN' ? 'LIN' : 'all',
   };

@@ -35,8 +35,9 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
     meaning: 'The same entry must mean the same past everywhere.',
   },
   S6: {
-    title: 'The new leader lacks a committed entry',
-    meaning: 'It overwrites that entry on all other nodes, although everybody could rely on it.',
+    title: 'A committed entry is lost',
+    meaning:
+      'The new leader lacks it, and overwrites it on all other nodes, although clients could rely on it.',
   },
   S7: {
     title: 'Two nodes have committed different entries at the same place',
@@ -59,8 +60,8 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
     meaning: 'These nodes can elect a leader among themselves, and the entry is gone.',
   },
   S15: {
-    title: 'A leader believes that a follower has an entry, and it has not',
-    meaning: 'The leader counts a copy that a power cut destroys.',
+    title: 'A leader has counted a copy that was not on the follower’s disk',
+    meaning: 'A power cut would have destroyed that copy.',
   },
   D1: {
     title: 'A node has promised something that is not on its disk',
@@ -73,7 +74,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   R1: {
     title: 'A client has read an old value',
     meaning:
-      'Another client already knew the newer one. Anything this client does next is based on stale data.',
+      'A client already knew the newer one. Anything this client does next is based on stale data.',
   },
   R2: {
     title: 'A leader has answered a read without knowing whether it still leads',
@@ -112,3 +113,10 @@ export function plainVerdict(verdict: Verdict): PlainVerdict {
   const { meaning, title } = MEANINGS[verdict.invariant] ?? (isInvariant ? OTHER : CRASH);
   return { ...verdict, title, meaning };
 }
+
+/**
+ * The violation that the page puts in its title. That is usually the latest, because the earlier ones are
+ * its causes. But after a committed entry is lost, later violations only show that loss again.
+ */
+export const worstOf = (verdicts: readonly PlainVerdict[]): PlainVerdict =>
+  verdicts.find(({ invariant }) => invariant === 'S6') ?? verdicts.at(-1)!;

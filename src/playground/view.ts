@@ -3,7 +3,7 @@ import type { RaftState } from '../raft/state.ts';
 import type { Role } from '../raft/trace.ts';
 import type { SimServer } from '../sim/server.ts';
 import { isDiskFull } from './disk-space.ts';
-import { exists } from './machines.ts';
+import { exists, isCut, isCutOff } from './machines.ts';
 import type { Player } from './player.ts';
 import {
   placeInLogs,
@@ -11,12 +11,13 @@ import {
   type RecordedMessage,
   type RecordedPeriod,
   type RecordedState,
+  statesSince,
 } from './recording.ts';
 import type { Simulation } from './simulation.ts';
 import { type Status, statusOf } from './status.ts';
 import { type PlainVerdict, plainVerdict } from './verdict-text.ts';
 
-/** How far an entry has come on one node. Each state includes the earlier ones. */
+/** How far an entry has come on one node. */
 export type EntryStage = 'memory' | 'disk' | 'committed' | 'applied';
 
 export interface EntryView {
@@ -24,6 +25,8 @@ export interface EntryView {
   readonly term: number;
   readonly text: string;
   readonly stage: EntryStage;
+  /** An entry can be committed and applied before this node has synced it. */
+  readonly isOnDisk: boolean;
 }
 
 export interface FollowerView {
@@ -100,8 +103,8 @@ export interface View {
 
 /** How many entries of each log are shown. */
 const ENTRIES = 12;
+/** The transcript has this many calls, even if the diagram no longer shows them. */
 const CALLS = 60;
-const MESSAGES_MAX = 400;
 
 /**
  * Builds what the page shows of the current moment.
@@ -122,12 +125,13 @@ export function viewOf({ atMs, latestMs, simulation }: Player, windowMs: number)
     cuts: cutsBetween(simulation, nodes),
     messages: recording.messages
       .filter(({ endedAtMs }) => isRecent(endedAtMs))
-      .slice(-MESSAGES_MAX)
       .map((message) => asSeen(simulation, message)),
     states: statesSince(recording.states, fromMs),
     syncs: recording.syncs.all.filter(({ toMs }) => isRecent(toMs)),
     pauses: recording.pauses.all.filter(({ toMs }) => isRecent(toMs)),
-    calls: recording.calls.slice(-CALLS),
+    calls: recording.calls.filter(
+      ({ answeredAtMs }, at, all) => at >= all.length - CALLS || isRecent(answeredAtMs),
+    ),
     isPlayed,
     isOver,
     verdicts: monitor.verdicts.map((verdict) => plainVerdict(verdict)),
@@ -145,7 +149,7 @@ function nodeView(simulation: Simulation, server: SimServer): NodeView {
     name,
     condition: conditionOf(server),
     isHeld: simulation.held.has(name),
-    isCutOff: isCutOff(simulation, server),
+    isCutOff: isCutOff(simulation.world, server),
     error: failure?.message ?? null,
     role: raftState?.role ?? null,
     isDiskFull: isDiskFull(simulation.world, server),
@@ -162,13 +166,14 @@ function nodeView(simulation: Simulation, server: SimServer): NodeView {
   };
   if (core === null) return { ...common, ...UNKNOWN };
   const { durability, hardState, log, membership } = core;
+  const onDisk = simulation.disks.lastSynced(server, core);
   // A node that is down has lost the entries that were only in its memory.
-  const appended = isUp ? log.lastIndex : Math.min(durability.stableIndex, log.lastIndex);
+  const appended = isUp ? log.lastIndex : onDisk;
   const saved = isUp ? hardState : durability.durable;
   const { voters, outgoing } = membership;
   const marks = {
     appended,
-    onDisk: Math.min(durability.stableIndex, appended),
+    onDisk,
     // The commit index and the applied index are volatile (Figure 2), so a node that is down has neither.
     committed: isUp ? core.commitIndex : 0,
     applied: machine?.lastApplied ?? 0,
@@ -214,7 +219,13 @@ function entriesOf(
   for (let index = Math.max(from, log.base.index + 1); index <= marks.appended; index++) {
     const term = log.termAt(index as Index);
     const text = recording.texts.get(placeInLogs(index, term)) ?? '';
-    entries.push({ index, term, text, stage: stageOf(index, marks) });
+    entries.push({
+      index,
+      term,
+      text,
+      stage: stageOf(index, marks),
+      isOnDisk: index <= marks.onDisk,
+    });
   }
   return entries;
 }
@@ -236,14 +247,6 @@ function timerOf({ clock, raftState }: SimServer): NodeView['timer'] {
   return { leftMs, maxMs: raftState.timing.electionTimeoutMaxMs };
 }
 
-function isCutOff({ world }: Simulation, server: SimServer): boolean {
-  const others = world.servers.filter((other) => other !== server && exists(other));
-  return others.length > 0 && others.every((other) => isCut(world, server, other));
-}
-
-const isCut = ({ network }: Simulation['world'], a: SimServer, b: SimServer): boolean =>
-  !network.passes(a.host, b.host) || !network.passes(b.host, a.host);
-
 function cutsBetween({ world }: Simulation, nodes: readonly SimServer[]): View['cuts'] {
   return nodes.flatMap((node, i) =>
     nodes
@@ -261,11 +264,4 @@ function asSeen({ recording, world }: Simulation, message: RecordedMessage): Rec
   if (world.nowMs - message.sentAtMs <= wayMs || (to.isUp && !isCut(world, from, to)))
     return message;
   return { ...message, end: 'held up', endedAtMs: message.sentAtMs + wayMs / 2 };
-}
-
-/** The states since `fromMs`, and for each node the last one before that. */
-function statesSince(states: readonly RecordedState[], fromMs: number): readonly RecordedState[] {
-  const before = new Map<number, RecordedState>();
-  for (const state of states) if (state.atMs < fromMs) before.set(state.node, state);
-  return [...before.values(), ...states.filter(({ atMs }) => atMs >= fromMs)];
 }

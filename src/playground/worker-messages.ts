@@ -45,9 +45,13 @@ export interface PlaybackState {
   /** How much simulated time the diagram shows. */
   readonly windowMs: number;
   readonly isPlaying: boolean;
+  /** The moment up to which the story is being replayed after a long jump; null otherwise. */
+  readonly goalMs: number | null;
   /** The name of the scene; null for a run of `dkvs sim`. */
   readonly scene: SceneName | null;
   readonly without: RuleName | null;
   /** The fragment of a link to this moment. */
   readonly story: string;
+  /** The parts of the opened link that are invalid, and were left out. */
+  readonly unread: readonly string[];
 }

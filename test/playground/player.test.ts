@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Action } from '../../src/playground/actions.ts';
 import { Player } from '../../src/playground/player.ts';
+import { Session } from '../../src/playground/session.ts';
 import { type Story, storyOf, storyText } from '../../src/playground/story.ts';
 import { viewOf } from '../../src/playground/view.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
@@ -108,6 +109,24 @@ describe('the playground', () => {
     assert.ok(tookMs < cpuLimitMs(1000), `${tookMs} ms`);
     player.goTo(180_000);
     assert.equal(player.simulation.hash, hash);
+  });
+
+  it('finishes preparing its checkpoints after a jump far back', { skip: slow }, () => {
+    const player = open();
+    for (const atMs of [170_000, 35_000]) {
+      player.goTo(atMs);
+      // All six checkpoints together need 1,320 slices.
+      for (let slices = 0; player.prepare(); slices++) assert.ok(slices < 2000, `at ${atMs} ms`);
+    }
+  });
+
+  it('shows less time in a busy run, but all of its messages and calls', { skip: slow }, () => {
+    const session = new Session('sim=1&nodes=3&faults=none&at=12000');
+    session.receive({ kind: 'speed', speed: 1 });
+    const { view, windowMs } = session.playback;
+    assert.ok(windowMs < 8000 && view.messages.length < 3000, `${view.messages.length} messages`);
+    const fromMs = view.atMs - windowMs;
+    assert.ok(view.messages[0]!.sentAtMs <= fromMs + 1 && view.calls[0]!.askedAtMs <= fromMs + 100);
   });
 
   it('loses, delays and reorders single messages', { skip: slow }, () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type Story, storyOf, storyText } from '../../src/playground/story.ts';
+import { type Story, storyOf, storyText, unreadParts } from '../../src/playground/story.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 
 const scene: Story = {
@@ -28,6 +28,15 @@ describe('a link', () => {
     assert.deepEqual(storyOf(storyText(none)), none);
   });
 
+  it('holds a story of many hours', () => {
+    const actions = [{ atMs: 99_999_998, action: ['kill', 'n1'] }] as const;
+    for (const begins of ['free', { ...defaultSettings, seed: 7, seconds: 100_000 }] as const) {
+      const story: Story = { begins, without: null, actions, atMs: 99_999_999 };
+      assert.deepEqual(storyOf(storyText(story)), story);
+      assert.deepEqual(unreadParts(storyText(story)), []);
+    }
+  });
+
   it('has no character that ends an address in a text', () => {
     assert.match(storyText(scene), /^[\w.~%&=()*!'-]+$/);
   });
@@ -35,8 +44,16 @@ describe('a link', () => {
   it('that is damaged still shows something', () => {
     const free: Story = { begins: 'free', without: null, actions: [], atMs: null };
     const damaged = ['', '#', '&&=', 'scene=nothing', 'scene=toString&at=x&without=valueOf'];
-    for (const text of [...damaged, 'at=-5', 'at=1e9', 'at=99999999', 'sim=x', 'do=1~explode~n1']) {
+    for (const text of [
+      ...damaged,
+      'at=-5',
+      'at=1e9',
+      'at=9999999999999',
+      'sim=x',
+      'do=1~explode~n1',
+    ]) {
       assert.deepEqual(storyOf(text), free, text);
+      if (text.length > 3) assert.deepEqual(unreadParts(text), text.split('&'));
     }
     const { actions } = storyOf('do=5~ask~you~%E0%A4%A&do=x~kill~n1&do=7~kill');
     assert.deepEqual(actions, [

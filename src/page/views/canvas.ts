@@ -19,10 +19,13 @@ export class Canvas {
       this.context.scale(scale, scale);
       redraw();
     }).observe(this.element);
-    matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
+    const recolor = () => {
       this.colors = new Map();
       redraw();
-    });
+    };
+    matchMedia('(prefers-color-scheme: dark)').addEventListener('change', recolor);
+    // A page overrides the system's colour scheme in the style of its root.
+    new MutationObserver(recolor).observe(document.documentElement, { attributeFilter: ['style'] });
   }
 
   /** Clears the canvas, and returns its drawing context. */
@@ -31,11 +34,13 @@ export class Canvas {
     return this.context;
   }
 
-  /** The value of a custom property, such as `--ink`. */
+  /** The colour in a custom property, such as `--ink`. */
   color(name: string): string {
     let color = this.colors.get(name);
     if (color === undefined) {
-      color = getComputedStyle(this.element).getPropertyValue(name).trim();
+      // The browser resolves light-dark() only where the property is used as a colour.
+      this.element.style.color = `var(${name})`;
+      color = getComputedStyle(this.element).color;
       this.colors.set(name, color);
     }
     return color;

@@ -30,3 +30,12 @@ export function button(className: string, text: string, onClick: () => unknown):
   made.addEventListener('click', onClick);
   return made;
 }
+
+/** Ignores the second click of a double click on these buttons. It would hit the button that has replaced
+ *  the first one. */
+export function ignoreSecondClicks(selector: string): void {
+  const ignore = (event: MouseEvent) => {
+    if (event.detail > 1 && (event.target as Element).closest(selector)) event.stopPropagation();
+  };
+  addEventListener('click', ignore, { capture: true });
+}

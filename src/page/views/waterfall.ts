@@ -24,11 +24,45 @@ const kinds: Record<StepName, 'disk' | 'network' | 'work'> = {
   replied: 'work',
 };
 
-/** Where one command spent its time: a bar for each step, below each other. */
-export function waterfall(explanation: Explanation): HTMLElement {
-  const { steps, totalUs, messages, fsyncs, bytes, batch } = explanation;
-  const endUs = Math.max(totalUs, ...steps.map(({ toUs }) => toUs), 1);
-  const rows = steps.map((step) => stepRow(step, endUs));
+/** The time that a client waited before the leader got its command, and after the leader's reply. */
+export interface ClientTimes {
+  readonly requestUs: number;
+  readonly replyUs: number;
+}
+
+/**
+ * Where one command spent its time: a bar for each step, below each other.
+ * @param client null if only the leader's part is known
+ */
+export function waterfall(
+  explanation: Explanation,
+  client: ClientTimes | null = null,
+): HTMLElement {
+  const { steps, totalUs, messages, fsyncs, bytes, batch, leader } = explanation;
+  const { requestUs, replyUs } = client ?? { requestUs: 0, replyUs: 0 };
+  const waitedUs = requestUs + totalUs + replyUs;
+  const endUs = Math.max(waitedUs, ...steps.map(({ toUs }) => requestUs + toUs), 1);
+  const leaderRows = (counts: boolean) =>
+    steps
+      .filter((step) => step.counts === counts)
+      .map((step) => {
+        const [fromUs, toUs] = [requestUs + step.fromUs, requestUs + step.toUs];
+        return stepRow({ ...step, fromUs, toUs }, endUs);
+      });
+  const clientRows = (text: string, node: string, fromUs: number, toUs: number) =>
+    client === null
+      ? []
+      : [stepRow({ name: 'network', node, fromUs, toUs, counts: true }, endUs, text)];
+  const rows = [
+    ...clientRows('request to', leader, 0, requestUs),
+    ...leaderRows(true),
+    ...clientRows('reply to the', 'client', requestUs + totalUs, waitedUs),
+    ...leaderRows(false),
+  ];
+  const total =
+    client === null
+      ? `${formatMs(totalUs / 1000)} in total`
+      : `${formatMs(waitedUs / 1000)} for the client, and ${formatMs(totalUs / 1000)} of them in the cluster`;
   const shared = batch > 1 ? `, shared by ${batch} commands` : '';
   const costs = `${plural(messages, 'message')} and ${plural(fsyncs, 'disk sync')}${shared}; ${bytes} bytes in the log`;
   const pale = steps.every(({ counts }) => counts)
@@ -38,7 +72,7 @@ export function waterfall(explanation: Explanation): HTMLElement {
     'div',
     'waterfall',
     element('ol', 'steps', ...rows),
-    element('p', 'costs', `${formatMs(totalUs / 1000)} in total: ${costs}.${pale}`),
+    element('p', 'costs', `${total}: ${costs}.${pale}`),
   );
 }
 
@@ -51,11 +85,10 @@ export function timeBar({ steps, totalUs }: Explanation): HTMLElement {
   return bar;
 }
 
-function stepRow(step: ExplainedStep, endUs: number): HTMLElement {
+function stepRow(step: ExplainedStep, endUs: number, text = texts[step.name]): HTMLElement {
   const lane = element('span', 'lane', piece(step, endUs));
   const time = element('span', 'step-time', formatMs((step.toUs - step.fromUs) / 1000));
   const node = element('b', '', step.node);
-  const text = texts[step.name];
   const words = kinds[step.name] === 'network' ? [`${text} `, node] : [node, ` ${text}`];
   const name = element('span', 'step-name', ...words);
   return element('li', step.counts ? 'step' : 'step aside', name, lane, time);

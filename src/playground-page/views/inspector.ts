@@ -2,7 +2,7 @@ import { button, byId, element, setText } from '../../page/views/dom.ts';
 import type { RecordedMessage } from '../../playground/recording.ts';
 import type { NodeView, View } from '../../playground/view.ts';
 import type { PlaybackState } from '../../playground/worker-messages.ts';
-import { STAGES } from './log-cells.ts';
+import { stageText } from './log-cells.ts';
 import { actionButton, allActions, type Do } from './node-actions.ts';
 import { errorsOf, roleText } from './node-rows.ts';
 import { redraw } from './redraw.ts';
@@ -170,7 +170,7 @@ function fieldsOfNode(node: NodeView): readonly Field[] {
   const { entries, first, followers, role } = node;
   const listed = entries
     .slice(-LISTED)
-    .map(({ index, stage, term, text }) => `${index}: ${text} (term ${term}), ${STAGES[stage]}`);
+    .map((entry) => `${entry.index}: ${entry.text} (term ${entry.term}), ${stageText(entry)}`);
   if (entries.length > LISTED) listed.unshift('…');
   const fields: Field[] = [
     ['currentTerm', `${node.term}`],

@@ -1,4 +1,5 @@
 import { byId, element } from '../../page/views/dom.ts';
+import { OWN_ENTRIES } from '../../playground/own-entries.ts';
 import type { EntryStage, View } from '../../playground/view.ts';
 import { STAGES } from './log-cells.ts';
 import { isLost, type MessageStyle, styleOf } from './message-styles.ts';
@@ -14,7 +15,10 @@ const line = (style: MessageStyle, text: string): Key => [
 const cell = (stage: EntryStage): Key => [
   `key-cell ${stage}`,
   STAGES[stage],
-  ({ nodes }) => nodes.some(({ entries }) => entries.some((entry) => entry.stage === stage)),
+  ({ nodes }) =>
+    nodes.some(({ entries }) =>
+      entries.some((entry) => (stage === 'memory' ? !entry.isOnDisk : entry.stage === stage)),
+    ),
 ];
 
 /** The keys of each list of the legend, by the id of its element. */
@@ -50,6 +54,11 @@ export class Legend {
       return { item, isIn };
     }),
   );
+
+  constructor() {
+    const own = Object.entries(OWN_ENTRIES).map(([label, purpose]) => `${label} (${purpose})`);
+    byId('own-entries').textContent = own.join(', ');
+  }
 
   /** @param isNewScene whether to forget the symbols of earlier views */
   update(view: View, isNewScene: boolean): void {

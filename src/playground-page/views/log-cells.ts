@@ -1,5 +1,5 @@
 import { element, setText } from '../../page/views/dom.ts';
-import type { EntryStage, NodeView } from '../../playground/view.ts';
+import type { EntryStage, EntryView, NodeView } from '../../playground/view.ts';
 
 export const STAGES: Readonly<Record<EntryStage, string>> = {
   memory: 'in memory',
@@ -7,6 +7,9 @@ export const STAGES: Readonly<Record<EntryStage, string>> = {
   committed: 'committed',
   applied: 'applied',
 };
+
+export const stageText = ({ isOnDisk, stage }: EntryView): string =>
+  isOnDisk || stage === 'memory' ? STAGES[stage] : `${STAGES[stage]}, but only in memory`;
 
 /** board.css has this many colours for terms. */
 const COLORS = 5;
@@ -53,10 +56,10 @@ interface Cell {
 function cellOf({ appended, entries, first }: NodeView, at: number, isFirst: boolean): Cell {
   const entry = entries.find(({ index }) => index === at);
   if (entry !== undefined) {
-    const { stage, term, text } = entry;
-    const title = `Entry ${at} of term ${term}: ${text}, ${STAGES[stage]}`;
+    const { isOnDisk, stage, term, text } = entry;
+    const title = `Entry ${at} of term ${term}: ${text}, ${stageText(entry)}`;
     return {
-      className: `${stage} term-${term % COLORS}`,
+      className: `${stage} term-${term % COLORS}${isOnDisk ? '' : ' unsynced'}`,
       texts: [`${at}`, `t${term}`, text],
       title,
     };

@@ -1,10 +1,9 @@
 import { button, byId, element } from '../../page/views/dom.ts';
-import type { PlainVerdict } from '../../playground/verdict-text.ts';
+import { type PlainVerdict, worstOf } from '../../playground/verdict-text.ts';
 import type { View } from '../../playground/view.ts';
 import { redraw } from './redraw.ts';
 
-/** Shows the latest violation of an invariant, which is usually the worst. The earlier ones are its
- *  causes. */
+/** Shows the worst violation of an invariant, with the others as its details. */
 export function showVerdicts({ checkerError, verdicts }: View, goTo: (atMs: number) => void): void {
   const section = byId('verdicts');
   section.hidden = verdicts.length === 0 && checkerError === null;
@@ -16,7 +15,7 @@ export function showVerdicts({ checkerError, verdicts }: View, goTo: (atMs: numb
 }
 
 function cardOf(verdicts: readonly PlainVerdict[], goTo: (atMs: number) => void): HTMLElement {
-  const { meaning, title } = verdicts.at(-1)!;
+  const { meaning, title } = worstOf(verdicts);
   const items = verdicts.map(({ atMs, entry, invariant, node, text, title }) => {
     const place = [node, entry === null ? null : `entry ${entry}`].filter((one) => one !== null);
     return element(

@@ -1,26 +1,14 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { extname } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { Player } from '../../../src/playground/player.ts';
 import { RULES, type RuleName } from '../../../src/playground/rules.ts';
 import { SCENE_NAMES, sceneOf } from '../../../src/playground/scenes/scenes.ts';
 import { page as fileAt } from '../../structure/documents.ts';
-import { missingTool, pathOfTool } from '../../tools.ts';
-import { PATIENCE_MS } from '../../until.ts';
+import { missingTool } from '../../tools.ts';
 import { checkAccessibility } from '../accessibility.ts';
+import { PlaygroundVisitor } from '../playground-visitor.ts';
 
-const FOLDER = fileURLToPath(new URL('../../../playground/', import.meta.url));
-const TYPES: Readonly<Record<string, string>> = {
-  '.html': 'text/html',
-  '.css': 'text/css',
-  '.js': 'text/javascript',
-  '.svg': 'image/svg+xml',
-};
 /** A browser that needs longer for an empty page runs on a busy machine. */
 const EMPTY_MAX_MS = 30;
 
@@ -41,56 +29,20 @@ function speedHere(): number {
 /** The page also draws, and shares the machine with the browser. */
 const BROWSER_SHARE = 0.25;
 
-/** Any web server will do: it only delivers files. */
-async function serveFiles(): Promise<Server> {
-  const server = createServer(({ url = '' }, response) => {
-    const name = url.replace(/[?#].*$/, '').slice(1) || 'index.html';
-    try {
-      const bytes = readFileSync(FOLDER + name);
-      response.writeHead(200, { 'Content-Type': TYPES[extname(name)] ?? '' }).end(bytes);
-    } catch {
-      response.writeHead(404).end();
-    }
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  return server;
-}
-
 describe('the playground in a browser', { skip: missingTool('chromium') }, () => {
-  let server: Server;
-  let browser: Browser;
+  let visitor: PlaygroundVisitor;
   let page: Page;
   let url = '';
-  const offences: string[] = [];
+  let offences: readonly string[];
 
   before(async () => {
-    server = await serveFiles();
-    url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const options = { executablePath: pathOfTool('chromium')!, timeout: PATIENCE_MS };
-    browser = await chromium.launch(options);
-    page = await browser.newPage();
-    page.setDefaultTimeout(PATIENCE_MS);
-    page.on('request', (request) => {
-      if (!request.url().startsWith(url)) offences.push(request.url());
-    });
-    page.on('pageerror', (error) => offences.push(String(error)));
-    page.on('console', (message) => {
-      if (message.type() === 'error') offences.push(message.text());
-    });
+    visitor = await PlaygroundVisitor.start();
+    ({ offences, page, url } = visitor);
   });
-  after(async () => {
-    await browser?.close();
-    server?.close();
-  });
+  after(() => visitor?.close());
 
-  /** Opens a link, as a new visitor. */
-  async function open(story: string): Promise<void> {
-    await page.goto('about:blank');
-    offences.length = 0;
-    await page.goto(`${url}#${story}`);
-    await page.locator('.node').first().waitFor();
-  }
-
+  const open = (story: string) => visitor.open(story);
+  const stepThrough = (seen?: () => Promise<void>) => visitor.stepThrough(seen);
   const hash = async () => /hash (\w+)/.exec((await page.textContent('#proof'))!)![1]!;
   const pause = async () => {
     if ((await page.textContent('#play')) === 'Pause') await page.click('#play');
@@ -114,19 +66,6 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     assert.ok(ours < 1000 * Math.max(1, least / EMPTY_MAX_MS), `${ours} ms, and ${least} ms`);
     assert.deepEqual(offences, []);
   });
-
-  /** Presses "Next" until the scene has its result. @param seen called at each caption */
-  async function stepThrough(seen: () => Promise<void> = async () => {}): Promise<void> {
-    const steps = await page.locator('#steps li').count();
-    for (let step = 1; step < steps; step++) {
-      await page.locator('#step-count', { hasText: `${step} of` }).waitFor();
-      assert.equal(await page.locator('.next-scene').count(), 0);
-      await seen();
-      await page.getByRole('button', { name: 'Next ›' }).click();
-    }
-    await page.locator('.next-scene').waitFor();
-    await seen();
-  }
 
   /** Waits until the page has adapted to the screen. It hears of a new size with the next frame. */
   async function resize(screen: typeof PHONE): Promise<void> {
@@ -284,14 +223,9 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     const askedAtMs = Number(
       /do=([\d.]+)/.exec(await page.waitForURL(/do=/).then(() => page.url()))![1],
     );
-    const goTo = (atMs: number) =>
-      page.locator('#moment').evaluate((slider: HTMLInputElement, value) => {
-        slider.value = value;
-        slider.dispatchEvent(new Event('input'));
-      }, `${atMs}`);
-    await goTo(askedAtMs + 1);
+    await visitor.goTo(askedAtMs + 1);
     await page.locator('.reply', { hasText: '…' }).waitFor();
-    await goTo(askedAtMs - 1);
+    await visitor.goTo(askedAtMs - 1);
     await page.locator('.exchange').waitFor({ state: 'detached' });
   });
 

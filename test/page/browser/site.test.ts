@@ -9,7 +9,7 @@ import { fetchWhole } from '../../fetch-whole.ts';
 import { page as pageOfManual } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
-import { PATIENCE_MS } from '../../until.ts';
+import { PATIENCE_MS, until } from '../../until.ts';
 import { QUESTIONS } from './questions.ts';
 
 /** Runs `npm run site` below a base path, as on GitHub Pages. The first run installs the site's tools. */
@@ -248,6 +248,29 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     assert.deepEqual(firsts, sections);
   });
 
+  it("puts a topic's main section first, in whatever form the topic is typed", async () => {
+    const forms = {
+      'operating/production.html#upgrade-without-downtime': [
+        'upgrade',
+        'how to upgrade',
+        'upgrades',
+      ],
+      'operating/backup.html#backup': ['back up', 'backups', 'backing it up'],
+      'operating/monitoring.html#find-the-program': ['hottest key', 'noisiest clients'],
+      'start/concepts.html#failover': ['fail over'],
+      'from-redis/migrating.html#migrating': ['migrate'],
+      'reference/commands.html#migrate': ['MIGRATE'],
+    };
+    const wrong: string[] = [];
+    for (const [section, questions] of Object.entries(forms)) {
+      for (const question of questions) {
+        const [first] = await search(question);
+        if (first !== `docs/${section}`) wrong.push(`${question}: ${first}`);
+      }
+    }
+    assert.deepEqual(wrong, []);
+  });
+
   for (const [question, answer] of Object.entries(QUESTIONS)) {
     it(`answers "${question}" in its first three results`, async () => {
       assert.match((await search(question)).slice(0, 3).join('\n'), answer);
@@ -307,6 +330,45 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     }
     await page.getByRole('link', { name: 'Manual' }).click();
     await page.waitForURL(`${home}docs/start/playground.html`);
+  });
+
+  it("shows the playground and its code in the colours of the manual's switch", async () => {
+    const isDark = async (tab: Page) => {
+      const color = await tab.evaluate(
+        'getComputedStyle(document.documentElement).backgroundColor',
+      );
+      return Number(/\d+/.exec(`${color}`)![0]) < 128;
+    };
+    for (const colorScheme of ['light', 'dark'] as const) {
+      await using context = await browser.newContext({
+        colorScheme,
+        viewport: LAPTOP,
+        reducedMotion: 'reduce',
+      });
+      const [manual, playground] = [await context.newPage(), await context.newPage()];
+      const diagram = () =>
+        playground.locator('canvas').evaluate((canvas: HTMLCanvasElement) => canvas.toDataURL());
+      const openPlayground = async () => {
+        await playground.goto(`${home}playground/`);
+        await playground.locator('.node').first().waitFor();
+        await playground.evaluate(() => new Promise(requestAnimationFrame));
+      };
+      await openPlayground();
+      assert.equal(await isDark(playground), colorScheme === 'dark');
+      const before = await diagram();
+      await manual.goto(`${home}docs/`);
+      await manual.waitForFunction('document.querySelector("#app").__vue_app__ !== undefined');
+      await manual.locator('.VPNavBarAppearance button').click();
+      await until(
+        async () => (await isDark(playground)) !== (colorScheme === 'dark'),
+        () => 'the other colours in the open playground',
+      );
+      assert.notEqual(await diagram(), before);
+      for (const path of ['playground/code.html', 'playground/']) {
+        await playground.goto(home + path);
+        assert.equal(await isDark(playground), colorScheme !== 'dark', path);
+      }
+    }
   });
 
   it('follows the dark mode of the system, and fits a phone also with wide tables', async () => {
