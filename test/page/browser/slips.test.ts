@@ -151,27 +151,38 @@ describe('a careless visitor of the cluster page', needsBrowser, () => {
   });
   after(() => visitor?.close());
 
-  it('acts once with a double click, even if the button is replaced in between', async () => {
-    const { page, server } = visitor;
-    const isDown = ({ name }: { name: string }) => name === 'n3';
-    await visitor.open({
-      ...calm,
-      nodes: calm.nodes.map((one) => (isDown(one) ? down('n3', 'stopped') : one)),
-    });
-    server.onAction = () => server.show(calm);
-    await page.getByLabel('Start n3').click();
-    await page.getByLabel('Kill n3').hover();
-    await page.mouse.down({ clickCount: 2 });
-    await page.mouse.up({ clickCount: 2 });
-    await sleep(100);
-    await page.getByLabel('Freeze n3').click();
-    const lines = () => server.posts.map(({ line }) => line);
-    await until(
-      () => lines().includes('POST /nodes/n3/freeze'),
-      () => 'the single click',
-    );
-    assert.deepEqual(lines(), ['POST /nodes/n3/start', 'POST /nodes/n3/freeze']);
+  const withN3 = (condition: 'runs' | 'stopped' | 'cut-off') => ({
+    ...calm,
+    nodes: calm.nodes.map((one) =>
+      one.name === 'n3' && condition !== 'runs' ? down('n3', condition) : one,
+    ),
   });
+
+  for (const [label, action, from, to, replacement] of [
+    ['Start', 'start', 'stopped', 'runs', 'Kill'],
+    ['Cut off', 'cut-off', 'runs', 'cut-off', 'Reconnect'],
+    ['Reconnect', 'connect', 'cut-off', 'runs', 'Cut off'],
+  ] as const) {
+    it(`acts once with a double click on ${label}, even if it is replaced in between`, async () => {
+      const { page, server } = visitor;
+      await visitor.open(withN3(from));
+      server.onAction = () => server.show(withN3(to));
+      await page.getByLabel(`${label} n3`).click();
+      await page.getByLabel(`${replacement} n3`).hover();
+      await page.mouse.down({ clickCount: 2 });
+      await page.mouse.up({ clickCount: 2 });
+      await sleep(100);
+      await page.fill('#line', 'GET a');
+      await page.press('#line', 'Enter');
+      await page.locator('.reply').waitFor();
+      const lines = () => server.posts.map(({ line }) => line);
+      await until(
+        () => lines().includes('POST /command'),
+        () => 'the command after the clicks',
+      );
+      assert.deepEqual(lines(), [`POST /nodes/n3/${action}`, 'POST /command']);
+    });
+  }
 
   it('sees that a command of the traffic waits', async () => {
     const { page, server } = visitor;
