@@ -69,7 +69,7 @@ export interface RecordedPeriod {
 /** An index and a term name one entry, whichever log has it (§5.3). */
 export const placeInLogs = (index: number, term: number): string => `${index} ${term}`;
 
-/** The diagram draws at most this many messages, calls, states or periods, so that a frame stays quick. */
+/** The diagram draws at most this many messages, calls, states or periods, to keep frames quick. */
 const DRAWN_MAX = 2500;
 
 /**

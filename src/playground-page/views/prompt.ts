@@ -2,7 +2,6 @@ import { byId, element } from '../../page/views/dom.ts';
 import { type ClientTimes, explanationIn, waterfall } from '../../page/views/waterfall.ts';
 import type { RecordedCall } from '../../playground/recording.ts';
 import type { View } from '../../playground/view.ts';
-import type { Explanation } from '../../protocol/explain.ts';
 import { redraw } from './redraw.ts';
 
 /** The name of the visitor among the clients. */
@@ -60,14 +59,16 @@ function exchangeOf(call: RecordedCall): HTMLElement {
   const { answer, line, note } = call;
   const explanation = answer === null ? null : explanationIn(answer);
   const reply =
-    explanation === null ? (answer ?? '…') : waterfall(explanation, clientTimes(call, explanation));
+    explanation === null
+      ? (answer ?? '…')
+      : waterfall(explanation, clientTimes(call, explanation.totalUs));
   const parts = [element('div', 'typed', line), element('div', 'reply', reply)];
   if (note !== null) parts.push(element('div', 'hint', note));
   return element('div', 'exchange', ...parts);
 }
 
 /** The parts of a call outside the cluster. The request's time includes finding the leader. */
-function clientTimes(call: RecordedCall, { totalUs }: Explanation): ClientTimes | null {
+function clientTimes(call: RecordedCall, totalUs: number): ClientTimes | null {
   const { answeredAtMs, arrivedAtMs, askedAtMs } = call;
   if (arrivedAtMs === null) return null;
   const requestUs = (arrivedAtMs - askedAtMs) * 1000;
