@@ -53,15 +53,17 @@ export function findCommand(name: Uint8Array): CommandSpec | null {
   return lookup(index, name)?.spec ?? null;
 }
 
-export function hasKey(spec: CommandSpec, args: readonly Uint8Array[]): boolean {
-  const [first] = keyPlaces(spec.keys, args);
-  return first !== undefined && first < args.length;
+function firstKey({ keys }: CommandSpec, args: readonly Uint8Array[]): Uint8Array | undefined {
+  const at = keys.first > 0 ? keys.first : keyPlaces(keys, args).at(0);
+  return at !== undefined && at < args.length ? args[at] : undefined;
 }
+
+export const hasKey = (spec: CommandSpec, args: readonly Uint8Array[]): boolean =>
+  firstKey(spec, args) !== undefined;
 
 /** The hash slot of the first key; 0 for a command without keys. */
 export function commandSlot(spec: CommandSpec, args: readonly Uint8Array[]): number {
-  const [first = 0] = keyPlaces(spec.keys, args);
-  const key = first === 0 ? undefined : args[first];
+  const key = firstKey(spec, args);
   return key === undefined ? 0 : keySlot(key);
 }
 

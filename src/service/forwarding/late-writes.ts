@@ -98,7 +98,7 @@ export class LateWrites {
     const words = user === null ? [] : ['AS', bytesOf(user.name)];
     const out = new ByteWriter();
     slot.write(out, encodeRequest(words));
-    const routing = { route: 'proxy', forwardedBytes: out.view() } as const;
+    const routing = { route: 'proxy', forwarded: out.view() } as const;
     const requester: Requester = {
       lastIndex: INDEX_ZERO,
       counts: { entries: 0, reads: 0 },

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { Arena } from '../../base/bytes/arena.ts';
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
 import { error, type Reply } from '../../base/replies/reply.ts';
 import { isCancelled } from '../../kv/sessions/sessions.ts';
@@ -16,6 +17,11 @@ import {
 } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts';
+import {
+  encodedBytes,
+  encodeRequestIn,
+  type RequestWords,
+} from '../../protocol/resp/request-writer.ts';
 import type { SessionSlot } from '../forwarding/session-slot.ts';
 import type { MeasuredClient } from '../load/measured-client.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
@@ -40,12 +46,16 @@ export type RedirectForm = 'redirect' | 'moved' | 'member';
  */
 export type Route = 'redirect' | 'proxy' | 'keyless';
 
-/** A route, with the encoded command that is sent to the leader if the route forwards it. */
+/** A route, with the command for the leader if the route forwards it. Words are lent until `keep`. */
 export type Routing =
-  | { readonly route: 'redirect'; readonly forwardedBytes: null }
-  | { readonly route: 'proxy' | 'keyless'; readonly forwardedBytes: Uint8Array };
+  | { readonly route: 'redirect'; readonly forwarded: null }
+  | { readonly route: 'proxy' | 'keyless'; readonly forwarded: RequestWords | Uint8Array };
 
-export const REDIRECTED: Routing = { route: 'redirect', forwardedBytes: null };
+export const REDIRECTED: Routing = { route: 'redirect', forwarded: null };
+
+/** Holds the commands that may be forwarded. They are dropped with their replies, sooner than the records
+ *  of the log, so they don't share those blocks. */
+const forwardedCommands = new Arena();
 
 /** The value of `lastIndex` if another node appended the client's last command. It exceeds every
  *  index. */
@@ -180,8 +190,9 @@ class MutableRequest implements PipelinedCommand {
    *  `RefusalWindow`. It is before `arrivedMs` if the command has waited in the connection's input. */
   readonly receivedMs: number | null;
   readonly route: Route;
-  /** The command in RESP, as it is forwarded to the leader; null if the client is redirected instead. */
-  readonly forwardedBytes: Uint8Array | null;
+  /** The command in RESP, as it is forwarded to the leader. Null until `keep`, and if it can't be. */
+  forwardedBytes: Uint8Array | null;
+  private lentWords: RequestWords | null;
   /** The memory that the request uses. */
   readonly bytes: number;
 
@@ -191,7 +202,7 @@ class MutableRequest implements PipelinedCommand {
   record: Uint8Array;
   /** The level of its traits, until it turns out to need an entry. */
   level: ReadLevel;
-  /** The hash slot of the first key, once `findSlot` was called; 0 without a key. */
+  /** The hash slot of the first key, once `keep` was called; 0 without a key. */
   hashSlot: number;
   /** The entry that this node appended for the request; 0: none. */
   index: Index = INDEX_ZERO;
@@ -223,7 +234,7 @@ class MutableRequest implements PipelinedCommand {
     isRead: boolean,
     redirectForm: RedirectForm,
     arrivedMs: number,
-    { route, forwardedBytes }: Routing,
+    { route, forwarded }: Routing,
     traits: RequestTraits = ORDINARY,
   ) {
     this.connection = connection;
@@ -236,8 +247,10 @@ class MutableRequest implements PipelinedCommand {
     this.arrivedMs = arrivedMs;
     this.receivedMs = connection.refusalWindow?.inputSinceMs ?? null;
     this.route = route;
-    this.forwardedBytes = forwardedBytes;
-    this.bytes = record.length + (forwardedBytes?.length ?? 0);
+    const isEncoded = forwarded === null || forwarded instanceof Uint8Array;
+    this.forwardedBytes = isEncoded ? forwarded : null;
+    this.lentWords = isEncoded ? null : forwarded;
+    this.bytes = record.length + (isEncoded ? (forwarded?.length ?? 0) : encodedBytes(forwarded));
   }
 
   get isAnswered(): boolean {
@@ -296,8 +309,13 @@ class MutableRequest implements PipelinedCommand {
     this.isWithdrawn ||= this.state === 'waiting';
   }
 
-  /** Computes `hashSlot`, which only a request that may be redirected needs. */
-  findSlot(spec: CommandSpec, args: readonly Uint8Array[]): void {
+  /** Takes from the lent arguments what a redirect or a forward needs. A request that is appended or
+   *  answered already needs neither, which saves a leader a copy of each command. */
+  keep(spec: CommandSpec, args: readonly Uint8Array[]): void {
+    const { lentWords } = this;
+    this.lentWords = null;
+    if (this.state !== 'waiting') return;
+    if (lentWords !== null) this.forwardedBytes = encodeRequestIn(forwardedCommands, lentWords);
     this.hashSlot ||= commandSlot(spec, args);
   }
 

@@ -1,14 +1,9 @@
-import { Arena } from '../../base/bytes/arena.ts';
 import { bytesOf } from '../../base/bytes/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { scopeOf } from '../../kv/commands/command.ts';
-import { encodeRequestIn, type RequestWords } from '../../protocol/resp/request-writer.ts';
+import type { RequestWords } from '../../protocol/resp/request-writer.ts';
 import type { Client, Services } from '../caller/client.ts';
 import { REDIRECTED, type Route, type Routing } from './request.ts';
-
-/** Holds the commands that may be forwarded. They are dropped with their replies, sooner than the records
- *  of the log, so they don't share those blocks. */
-const forwarded = new Arena();
 
 /**
  * Decides whether a follower forwards a command or redirects its client. All rules for that are here.
@@ -31,7 +26,7 @@ export function routeOf(
 export const SELECT_REFUSED_MARK = '?';
 
 /**
- * Adds the encoded command to a route that forwards it.
+ * Adds the command to a route that forwards it.
  * @param record has the scope that the leader must give the command
  * @param words returns the command for the leader. It is only called if the command may be forwarded.
  */
@@ -47,5 +42,5 @@ export function routingOf(
   const { database, isSelectRefused } = scopeOf(record, ENTRY_HEADER_BYTES);
   if (database !== 0 || isSelectRefused)
     sent = ['INDB', `${database}${isSelectRefused ? SELECT_REFUSED_MARK : ''}`, ...sent];
-  return { route, forwardedBytes: encodeRequestIn(forwarded, sent) };
+  return { route, forwarded: sent };
 }

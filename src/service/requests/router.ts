@@ -90,6 +90,7 @@ export class Router {
       request.connection.counts.entries++;
       request.requireEntry();
       request.answer(this.stopping ?? tryAgain('too many requests are pending on this node'));
+      request.keep(spec, args);
       return;
     }
     this.closedClients.started(request.connection, spec, args);
@@ -100,7 +101,7 @@ export class Router {
       );
     }
     if (request.level !== 'log') {
-      request.findSlot(spec, args);
+      request.keep(spec, args);
       if (this.reads.take(request)) {
         counts.reads++;
         return;
@@ -112,13 +113,15 @@ export class Router {
       request.traceWith(this.traces.sample(spec.name, request.arrivedMs));
     }
     if (request.route !== 'redirect') {
-      request.findSlot(spec, args);
+      const leads = this.view.role === 'leader';
+      if (!leads) request.keep(spec, args);
       this.forwarder.submit(request);
+      if (leads) request.keep(spec, args);
       return;
     }
     const isFirst = this.waiting.length === 0 && !isBehindRefusal(request);
     if (isFirst && this.append(request)) return;
-    request.findSlot(spec, args);
+    request.keep(spec, args);
     if (!isFirst || !this.redirect(request)) this.waiting.push(request);
   }
 

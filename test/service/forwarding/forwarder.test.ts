@@ -165,10 +165,10 @@ const CLIENTS = [1, 2].map(() => {
 });
 
 function request(name: string, kind: 'read' | 'write', client = CLIENTS[0]!, arrivedMs = 0) {
-  const forwardedBytes = encodeRequest(['X', `#${name}`]);
+  const forwarded = encodeRequest(['X', `#${name}`]);
   return new Request(client, EMPTY_BYTES, kind === 'read', 'moved', arrivedMs, {
     route: 'proxy',
-    forwardedBytes,
+    forwarded,
   });
 }
 

@@ -79,10 +79,10 @@ function connect(): {
 }
 
 function request(name: string): Request {
-  const forwardedBytes = encodeRequest(['GET', name]);
+  const forwarded = encodeRequest(['GET', name]);
   return new Request({} as ClientRequester, EMPTY_BYTES, true, 'moved', 0, {
     route: 'proxy',
-    forwardedBytes,
+    forwarded,
   });
 }
 

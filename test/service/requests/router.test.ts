@@ -2,13 +2,16 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { index } from '../../../src/base/log/ids.ts';
 import { error, OK } from '../../../src/base/replies/reply.ts';
+import type { ReplicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
+import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
 import { defaultRequestTiming, type NodeOptions } from '../../../src/service/options.ts';
+import { newRequest } from '../../../src/service/requests/new-request.ts';
 import { RefusalWindow } from '../../../src/service/requests/refusal-window.ts';
 import { type Request, withdrawn } from '../../../src/service/requests/request.ts';
 import { FallbackRedirect } from '../../../src/service/unserved/fallback-redirect.ts';
 import { entryOf } from '../../raft/harness.ts';
-import { limited, member, RequestHarness, textOf } from './harness.ts';
+import { limited, member, RequestHarness, textOf, wordsOf } from './harness.ts';
 
 const { electionWaitMs, outcomeWaitMs, deposedWaitMs } = defaultRequestTiming;
 
@@ -74,6 +77,22 @@ describe('a leader', () => {
     harness.router.retry();
     assert.deepEqual(harness.appended, [first.record, second.record]);
     assert.equal(harness.client.lastIndex, second.index);
+  });
+
+  test('copies a command for a later leader only if it has to wait', () => {
+    const harness = ledBy(2, { follower: 'proxy' });
+    assert.equal(harness.submit('INCR a').forwardedBytes, null);
+    harness.logRefusal = 'overloaded';
+    const args = wordsOf('GET b');
+    const spec = resolveCommand(args) as ReplicatedCommand;
+    const client = harness.newClient();
+    harness.router.submit(newRequest(client, harness.services, spec, args) as Request, spec, args);
+    for (const lent of args) lent.fill(0);
+    harness.elect(1);
+    harness.pass(20);
+    harness.router.retry();
+    harness.open();
+    harness.expectSent('GET b');
   });
 
   /** The reply to a command that must neither be appended nor wait. */
