@@ -268,6 +268,7 @@ export class RaftState {
     const { appliedIndex, commitIndex, asLeader: leader, limits, log, stableIndex } = this;
     const { logWindowBytesMax, uncommittedBytesMax } = limits;
     log.evict(Math.min(appliedIndex, stableIndex) as Index, logWindowBytesMax);
+    if (log.bytesInMemory <= logWindowBytesMax) return;
     const mayGo = leader === null ? stableIndex : Math.max(leader.termStart - 1, commitIndex);
     log.evict(Math.min(mayGo, stableIndex) as Index, logWindowBytesMax + uncommittedBytesMax);
   }

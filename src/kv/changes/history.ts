@@ -243,7 +243,7 @@ export class History {
   /** Returns the last block with room for this many bytes more. */
   private room(length: number): Block {
     const { blocks } = this;
-    const last = blocks[blocks.length - 1];
+    const last = blocks.at(-1);
     if (last !== undefined && last.end + length <= last.bytes.length) return last;
     if (last !== undefined && blocks.length === 1 && last.end + length <= BLOCK_BYTES) {
       last.grow(Math.min(BLOCK_BYTES, 2 * (last.end + length)));

@@ -9,7 +9,7 @@ import { mix, murmur3 } from '../murmur3.ts';
 import { decodeOverdrafts, encodeOverdrafts, type Overdrafts } from '../overdrafts.ts';
 import { type ChangedSettings, decodeSettings, encodeSettings } from '../redis-settings.ts';
 import { Removals } from '../removals.ts';
-import type { Savepoint } from '../savepoint.ts';
+import { fieldsOf, type Savepoint } from '../savepoint.ts';
 import { decodeScriptTime, encodeScriptTime, NO_SCRIPT_TIME } from '../script-time.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { SubscriberCounts } from '../scripts/subscriber-counts.ts';
@@ -103,13 +103,13 @@ export function savepointOf(parts: StateParts): Savepoint {
     users: parts.users.savepoint(),
     history: parts.history.savepoint(),
   };
-  const saved = { ...parts };
+  const saved = fieldsOf(parts);
   return {
     commit() {
       for (const name in mutable) mutable[name as MutablePart].commit?.();
     },
     rollBack() {
-      Object.assign(parts, saved);
+      saved.rollBack();
       for (const savepoint of Object.values(mutable)) savepoint.rollBack();
     },
   };

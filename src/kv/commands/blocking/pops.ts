@@ -51,11 +51,13 @@ const parseFirstPop = <const K extends string>(
   }, -1);
 
 /** Flattens the nested arrays of a reply into one. */
-const flat = (reply: Reply): Reply =>
-  reply.kind === 'array' ? array(reply.items.flatMap(itemsOf)) : reply;
+const flat = (reply: Reply): Reply => (reply.kind === 'array' ? array(collect(reply, [])) : reply);
 
-const itemsOf = (reply: Reply): readonly Reply[] =>
-  reply.kind === 'array' ? reply.items.flatMap(itemsOf) : [reply];
+function collect(reply: Reply, items: Reply[]): Reply[] {
+  if (reply.kind === 'array') for (const item of reply.items) collect(item, items);
+  else items.push(reply);
+  return items;
+}
 
 export const blpop = defineCommand({
   ...ofFirstKey,
