@@ -1,15 +1,10 @@
 import { crc32 } from 'node:zlib';
-import { crc32View, installNative, type Native, portableNative } from '../base/bytes/native.ts';
-import { ViewCache } from '../base/bytes/view-cache.ts';
+import { installNative, type Native, portableNative } from '../base/bytes/native.ts';
 
 /** For inputs below these lengths, JavaScript is faster than a call of native code. */
-const NATIVE_CRC_BYTES_MIN = 640;
+const NATIVE_CRC_BYTES_MIN = 256;
 const NATIVE_TEXT_BYTES_MIN = 12;
 const NATIVE_ZERO_BYTES_MIN = 1024;
-/** From this length on, a view gains more time than it costs. */
-const VIEW_CRC_BYTES_MIN = 128;
-
-const views = new ViewCache();
 
 /**
  * The functions that Buffer's `toString` and `write` call. They accept any Uint8Array, so it needn't be
@@ -24,11 +19,7 @@ const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
 /** Native versions of the functions in base/bytes/native.ts. */
 export const nodeNative: Native = {
   crc32(bytes, from, to, seed) {
-    if (to - from < VIEW_CRC_BYTES_MIN) return portableNative.crc32(bytes, from, to, seed);
-    if (to - from < NATIVE_CRC_BYTES_MIN) {
-      const { byteOffset } = bytes;
-      return crc32View(views.of(bytes), byteOffset + from, byteOffset + to, seed);
-    }
+    if (to - from < NATIVE_CRC_BYTES_MIN) return portableNative.crc32(bytes, from, to, seed);
     const isWhole = from === 0 && to === bytes.length;
     return crc32(isWhole ? bytes : bytes.subarray(from, to), seed);
   },

@@ -14,9 +14,9 @@ export interface Native {
   writeByteString(into: Uint8Array, at: number, text: string): number;
 }
 
-/** The tables of the "slicing" algorithm: at 256 × N + byte, the effect of a byte on the
+/** The tables of the "slicing by eight" algorithm: at 256 × N + byte, the effect of a byte on the
  *  checksum N bytes later. They share one array, because V8 checks each array in each round. */
-const crcTables = new Int32Array(16 * 256);
+const crcTables = new Int32Array(8 * 256);
 for (let byte = 0; byte < 256; byte++) {
   let c = byte;
   for (let bit = 0; bit < 8; bit++) c = c & 1 ? (c >>> 1) ^ 0xedb88320 : c >>> 1;
@@ -25,31 +25,6 @@ for (let byte = 0; byte < 256; byte++) {
 for (let at = 256; at < crcTables.length; at++) {
   const c = crcTables[at - 256]!;
   crcTables[at] = crcTables[c & 0xff]! ^ (c >>> 8);
-}
-
-/** The effect of a little-endian word on the checksum this many bytes after its end. */
-function crcOfWord(word: number, bytesLater: number): number {
-  const at = 256 * bytesLater;
-  const low =
-    crcTables[at + 0x300 + (word & 0xff)]! ^ crcTables[at + 0x200 + ((word >>> 8) & 0xff)]!;
-  return low ^ crcTables[at + 0x100 + ((word >>> 16) & 0xff)]! ^ crcTables[at + (word >>> 24)]!;
-}
-
-/** Like `Native.crc32`. Through a view, it reads four bytes at once. */
-export function crc32View(view: DataView, from: number, to: number, seed: number): number {
-  let c = ~seed;
-  let at = from;
-  for (; at <= to - 16; at += 16) {
-    const first =
-      crcOfWord(c ^ view.getInt32(at, true), 12) ^ crcOfWord(view.getInt32(at + 4, true), 8);
-    c =
-      first ^
-      crcOfWord(view.getInt32(at + 8, true), 4) ^
-      crcOfWord(view.getInt32(at + 12, true), 0);
-  }
-  for (; at <= to - 4; at += 4) c = crcOfWord(c ^ view.getInt32(at, true), 0);
-  for (; at < to; at++) c = crcTables[(c ^ view.getUint8(at)) & 0xff]! ^ (c >>> 8);
-  return ~c >>> 0;
 }
 
 /** The codes of a short text are collected in the list of its length. V8 passes such a list to a function

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32 } from 'node:zlib';
 import { portableNative } from '../../../src/base/bytes/native.ts';
-import { Prng } from '../../../src/base/prng.ts';
 import { nodeNative } from '../../../src/nodejs/native.ts';
 import { fc } from '../../properties.ts';
 
@@ -26,17 +24,6 @@ test('both versions of CRC-32 agree on every range and seed', async () => {
       assert.equal(nodeNative.crc32(all, from, to, start), portable);
     }),
   );
-});
-
-test('CRC-32 agrees with zlib on every length, in arrays that share a buffer or alternate', () => {
-  const buffers = [1000, 1000, 3_000_000].map((length, seed) => new Prng(seed).bytes(length));
-  for (let length = 0; length < 700; length++)
-    for (const all of buffers)
-      for (const offset of [3, 130]) {
-        const part = all.subarray(offset);
-        const expected = crc32(part.subarray(5, 5 + length), 7);
-        assert.equal(nodeNative.crc32(part, 5, 5 + length, 7), expected, `${length} bytes`);
-      }
 });
 
 test('CRC-32 can be computed in chunks', async () => {
