@@ -99,7 +99,10 @@ export class RaftState {
   readonly durability: Durability;
 
   // Volatile state on all servers (Figure 2).
-  roleState: RoleState = new Follower();
+  private currentRole: RoleState = new Follower();
+  /** The kind of `roleState`. Each command asks for it often, and V8 would tie that code to the classes
+   *  of past roles, and discard it when they are collected. */
+  private roleKind: Role = 'follower';
   commitIndex: Index;
   /** The host's state machine has applied everything up to here. Invariant: <= commitIndex. */
   appliedIndex: Index;
@@ -172,6 +175,15 @@ export class RaftState {
     this.electionTimer.termBegan();
     this.receiving.resetSnapshotMark();
     this.trace?.({ kind: 'term', node: this.id, term });
+  }
+
+  get roleState(): RoleState {
+    return this.currentRole;
+  }
+
+  set roleState(next: RoleState) {
+    this.currentRole = next;
+    this.roleKind = next.kind;
   }
 
   /** Only the `become*` functions in roles.ts call this. */
@@ -276,15 +288,15 @@ export class RaftState {
   // Questions.
 
   get role(): Role {
-    return this.roleState.kind;
+    return this.roleKind;
   }
 
   get asLeader(): Leader | null {
-    return this.roleState.kind === 'leader' ? this.roleState : null;
+    return this.roleKind === 'leader' ? (this.roleState as Leader) : null;
   }
 
   get asFollower(): Follower | null {
-    return this.roleState.kind === 'follower' ? this.roleState : null;
+    return this.roleKind === 'follower' ? (this.roleState as Follower) : null;
   }
 
   /** The leader that this node follows, or the node itself while it leads. NOBODY while none is known. */

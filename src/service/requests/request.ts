@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { Arena } from '../../base/bytes/arena.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
 import { error, type Reply } from '../../base/replies/reply.ts';
 import { isCancelled } from '../../kv/sessions/sessions.ts';
@@ -180,6 +181,17 @@ export const ORDINARY: RequestTraits = {
 export interface Request extends Readonly<MutableRequest> {}
 
 class MutableRequest implements PipelinedCommand {
+  /** A full collection that finds no instance frees the hidden class. V8 then discards the optimized code
+   *  of the whole path of a request. */
+  static readonly specimen: object = new this(
+    {} as Requester,
+    EMPTY_BYTES,
+    false,
+    'moved',
+    0,
+    REDIRECTED,
+  );
+
   readonly connection: Requester;
   /** The command changes nothing, so it may be sent again. */
   readonly isRead: boolean;
