@@ -1,7 +1,6 @@
 import { shortLived } from '../../base/bytes/arena.ts';
 import { byteString, concatBytes } from '../../base/bytes/bytes.ts';
 import { utf8Encode } from '../../base/bytes/utf8.ts';
-import { ReplyError } from '../../client/errors.ts';
 import { CliError, ExitCode, OutputLost, usageError } from '../../nodejs/exit.ts';
 import { decodeText, type TextLine, textLines } from '../../nodejs/settings/text-input.ts';
 import { quotingHint, splitInline } from '../../protocol/resp/typed-line.ts';
@@ -9,18 +8,16 @@ import { asCliError } from '../output/client-errors.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { failureIn } from '../output/partial-reply.ts';
-import { formatFailure, formatReply } from '../output/reply-format.ts';
+import { formatFailure } from '../output/reply-format.ts';
 import { report, withoutLogins } from '../output/report-error.ts';
 import { type Answered, answerTo } from './answer.ts';
 import { isDotCommand, isLeaving, runDotCommand } from './dot-commands.ts';
-import { type CommandLine, JoinedLines } from './joined-lines.ts';
-import { explainAbort, type Session } from './session.ts';
+import type { Session } from './session.ts';
 
 /*
  * Consecutive reads go out in *waves*: they are sent together (pipeline.ts), and the next wave waits
- * until their replies are written. Consecutive writes with short replies are sent as one transaction
- * (joined-lines.ts). Every other line runs alone. So each line can be retried in its place. The first
- * wave has one line.
+ * until their replies are written. Every other line runs alone, so each line can be retried in its
+ * place. The first wave has one line.
  */
 
 /** Any read can have a long reply, whatever came before, so only this limit bounds the memory. */
@@ -63,7 +60,9 @@ export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
 }
 
 /** A command that was sent. */
-interface Sent extends CommandLine {
+interface Sent {
+  readonly number: number;
+  readonly words: readonly Uint8Array[];
   readonly ending: Promise<Answered | { readonly thrown: unknown }>;
 }
 
@@ -75,8 +74,6 @@ class Batch {
   private readonly interruption: Interruption;
   private wave: Sent[] = [];
   private waveLinesMax = 1;
-  /** The writes that haven't been sent yet. There are none while `wave` has lines. */
-  private readonly joined = new JoinedLines();
   /** The replies of this turn of the event loop, which are written together. */
   private output: Uint8Array[] = [];
   private isOutputLost = false;
@@ -96,74 +93,31 @@ class Batch {
       if (next.done === true) return this.end();
       if (!(await this.runLines(next.value))) return;
       await this.endWave();
-      if (!(await this.sendJoined())) return;
     }
   }
 
   /** @returns whether the input continues */
   private async runLines(lines: readonly TextLine[]): Promise<boolean> {
-    const { joined, session } = this;
+    const { interruption, session } = this;
     for (const line of lines) {
       const { bytes, number } = line;
       const words = splitInline(bytes, shortLived(bytes.length));
-      const fault = encodingFault(bytes, number);
-      if (fault === null && words?.length === 0) continue;
-      const grouping = fault !== null || words === null ? 'alone' : session.groupingOf(words);
-      if (this.wave.length >= (grouping === 'pipelined' ? this.waveLinesMax : 1))
-        await this.endWave();
-      const joins = grouping === 'joined' && joined.hasRoomFor(bytes.length);
-      if (!joins && !joined.isEmpty && !(await this.sendJoined())) return false;
-      if (joined.isEmpty && !this.mayRun(number)) return false;
-      if (fault !== null) throw fault;
-      if (grouping === 'joined') joined.add({ number, words: words! }, bytes.length);
-      else if (grouping === 'pipelined') this.wave.push(this.send(number, words!));
-      else if (!(await this.runAlone(line, words))) return false;
+      const joinsWave = words !== null && (words.length === 0 || session.mayPipeline(words));
+      if (!joinsWave || this.wave.length >= this.waveLinesMax) await this.endWave();
+      if (interruption.signal.aborted) {
+        this.note(ExitCode.Other);
+        return false;
+      }
+      if (this.isOutputLost) {
+        const message = `stopped before line ${number}, because the output is closed`;
+        this.fail(new CliError(ExitCode.Other, message));
+        return false;
+      }
+      checkIsCommandLine(bytes, number);
+      if (!joinsWave) {
+        if (!(await this.runAlone(line, words))) return false;
+      } else if (words.length > 0) this.wave.push(this.send(number, words));
     }
-    return true;
-  }
-
-  /** Notes a failure, unless the line may still run. */
-  private mayRun(number: number): boolean {
-    const isInterrupted = this.interruption.signal.aborted;
-    if (isInterrupted) this.note(ExitCode.Other);
-    else if (this.isOutputLost) {
-      const message = `stopped before line ${number}, because the output is closed`;
-      this.fail(new CliError(ExitCode.Other, message));
-    }
-    return !isInterrupted && !this.isOutputLost;
-  }
-
-  /** Runs the collected writes, and prints their replies. @returns whether the input continues */
-  private async sendJoined(): Promise<boolean> {
-    const { interruption, joined, session } = this;
-    const lines = joined.take();
-    if (lines.length <= 1) return lines.length === 0 || (await this.sendSingly(lines, false));
-    const outcome = await joined.send(session.client, lines, interruption.signal);
-    if (outcome.kind === 'refused') return await this.sendSingly(lines, true);
-    if (outcome.kind === 'failed') {
-      const error = asCliError(explainAbort(outcome.thrown, interruption.signal));
-      for (const { number } of lines.slice(0, outcome.count)) this.refused(number, error);
-      await this.flush();
-      return await this.sendSingly(lines.slice(outcome.count), false);
-    }
-    for (const [at, reply] of outcome.replies.entries()) {
-      if (reply.kind !== 'error') this.writeReply(formatReply(reply, session.format));
-      else this.refused(lines[at]!.number, asCliError(new ReplyError(reply.text)));
-    }
-    await this.flush();
-    return true;
-  }
-
-  /** @returns whether the input continues */
-  private async sendSingly(lines: readonly CommandLine[], wereRefused: boolean): Promise<boolean> {
-    let haveSucceeded = lines.length > 0;
-    for (const { number, words } of lines) {
-      if (!this.mayRun(number)) return false;
-      const sent = this.send(number, words);
-      if (this.print(sent, await sent.ending) !== ExitCode.Ok) haveSucceeded = false;
-      await this.flush();
-    }
-    if (haveSucceeded) this.joined.succeededAlone(lines.length, wereRefused);
     return true;
   }
 
@@ -228,7 +182,8 @@ class Batch {
   private print({ number, words }: Sent, ending: Awaited<Sent['ending']>): ExitCode {
     if ('thrown' in ending) return this.refused(number, asCliError(ending.thrown));
     const { durationMs, printed, reply } = ending;
-    this.writeReply(printed);
+    // Each command prints a line, so that a program can match replies to commands.
+    this.write(printed.length === 0 ? NEWLINE : printed);
     if (this.session.isTimed) {
       this.writeOut();
       this.io.stderr.write(`line ${number}: ${durationMs.toFixed(1)} ms\n`);
@@ -261,11 +216,6 @@ class Batch {
     if (this.code === ExitCode.Ok) this.code = code;
   }
 
-  /** Each command prints a line, so that a program can match replies to commands. */
-  private writeReply(printed: string | Uint8Array): void {
-    this.write(printed.length === 0 ? NEWLINE : printed);
-  }
-
   private write(data: string | Uint8Array): void {
     if (this.output.length === 0) process.nextTick(() => this.writeOut());
     this.output.push(typeof data === 'string' ? utf8Encode(data) : data);
@@ -290,36 +240,23 @@ class Batch {
 
 const isBlank = (byte: number): boolean => byte === 0x20 || byte === 0x09;
 
-/** The error that ends the input at this line, after the earlier ones have run; null if there is none. */
-function encodingFault(line: Uint8Array, number: number): unknown {
-  try {
-    checkIsCommandLine(line, number);
-    return null;
-  } catch (error) {
-    return error;
-  }
-}
-
 /**
  * Arguments may have any bytes, but the name of a command is text, and a line holds one command.
  * @throws CliError if the input has another encoding or other line ends, so that no line can be trusted
  */
 function checkIsCommandLine(line: Uint8Array, number: number): void {
-  const place = (): string => `line ${number} of the input`;
+  const place = `line ${number} of the input`;
   let from = 0;
   while (from < line.length && isBlank(line[from]!)) from++;
   let to = from;
   let isAscii = true;
   for (; to < line.length && !isBlank(line[to]!); to++)
     isAscii &&= line[to]! > 0 && line[to]! < 0x80;
-  if (!isAscii) decodeText(line.subarray(from, to), place());
+  if (!isAscii) decodeText(line.subarray(from, to), place);
   if (!line.includes(CR)) return;
   const text = byteString(line).replace(/\r+$/, '');
   const outsideQuotes = text.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\'|[^'])*'/gs, '');
   if (outsideQuotes.includes('\r')) {
-    throw usageError(
-      `${place()} has a carriage return outside quotes`,
-      'end lines with LF or CR LF',
-    );
+    throw usageError(`${place} has a carriage return outside quotes`, 'end lines with LF or CR LF');
   }
 }

@@ -8,7 +8,8 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
  * order of their calls, whatever their keys. A read's timeout begins when the earlier ones have ended, so
  * an outage fails one per timeout, and not all that are in flight.
  *
- * It is not for writes (joined-lines.ts).
+ * It is not for writes. A node may refuse one command and apply the next, and then the first can't be
+ * retried in its place.
  */
 export class Pipeline {
   private readonly client: Client;

@@ -19,7 +19,6 @@ import { asCliError } from '../output/client-errors.ts';
 import type { OutputFormat } from '../output/reply-format.ts';
 import { SubscriberCounts } from '../subscriber-counts.ts';
 import { commandNames } from './completion.ts';
-import { isJoinable } from './joined-lines.ts';
 import { Pipeline } from './pipeline.ts';
 import { TypedTransaction } from './typed-transaction.ts';
 
@@ -88,13 +87,10 @@ export class Session {
     this.transaction = new TypedTransaction();
   }
 
-  /** How a piped command may run together with its neighbours of the same kind. */
-  groupingOf(words: readonly Uint8Array[]): 'pipelined' | 'joined' | 'alone' {
-    if (this.isTimed) return 'alone';
-    const name = byteString(words[0]!).toLowerCase();
-    if (isJoinable(name, words))
-      return this.isInTransaction || this.isSelectRefused ? 'alone' : 'joined';
-    return this.reads !== 'stale' && this.isPlainRead(name, words) ? 'pipelined' : 'alone';
+  /** Whether a command may run together with the others for which this is true. */
+  mayPipeline(words: readonly Uint8Array[]): boolean {
+    if (this.isTimed || this.reads === 'stale') return false;
+    return this.isPlainRead(utf8Decode(words[0]!).toLowerCase(), words);
   }
 
   /** Whether a command only reads keys, and doesn't wait. @param name in lower case */
@@ -132,7 +128,10 @@ export class Session {
       const reply = await this.subscribers.answer(request, send);
       return lower === 'reads' && words.length === 1 ? this.withLevel(reply) : reply;
     } catch (error) {
-      throw withSuggestion(explainAbort(error, signal), name);
+      if (signal?.aborted && error === signal.reason) {
+        throw new CliError(ExitCode.Unavailable, 'interrupted; nothing was applied');
+      }
+      throw withSuggestion(error, name);
     }
   }
 
@@ -223,12 +222,6 @@ export class Session {
 const mayFlush = (words: readonly string[]): boolean =>
   /^(?:flushdb|eval|evalsha|explain|once|transaction)$/i.test(words[0]!) &&
   words.some((word) => /\bflushdb\b|^evalsha$/i.test(word));
-
-/** Replaces the reason of the signal by a sentence. Returns any other error unchanged. */
-export const explainAbort = (error: unknown, signal?: AbortSignal): unknown =>
-  signal?.aborted && error === signal.reason
-    ? new CliError(ExitCode.Unavailable, 'interrupted; nothing was applied')
-    : error;
 
 /** Like `asCliError`, with a hint if the command doesn't exist. */
 export function withSuggestion(error: unknown, name: string): unknown {

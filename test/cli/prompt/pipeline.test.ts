@@ -4,7 +4,6 @@ import { runBatch } from '../../../src/cli/prompt/batch.ts';
 import { Pipeline } from '../../../src/cli/prompt/pipeline.ts';
 import { Session } from '../../../src/cli/prompt/session.ts';
 import { Client } from '../../../src/client/client.ts';
-import { ExitCode } from '../../../src/nodejs/exit.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from '../../client/database/one-node.ts';
 import { FakeCluster, leads, reset, type Script } from '../../client/fake-cluster.ts';
@@ -83,12 +82,10 @@ describe('a pipeline', { skip: slow }, () => {
   });
 });
 
-/** @param isSlow each line arrives when the one before it has run */
-function ioWithInput(lines: readonly string[], isSlow = false): FakeIo {
+function ioWithInput(lines: readonly string[]): FakeIo {
   const io = new FakeIo();
   const chunks = async function* () {
-    const text = lines.join('\n');
-    for (const chunk of isSlow ? text.split(/(?<=\n)/) : [text]) yield Buffer.from(chunk);
+    yield Buffer.from(lines.join('\n'));
   };
   return Object.defineProperty(io, 'input', { value: { chunks } });
 }
@@ -126,12 +123,11 @@ describe('commands that are piped into a scripted node', () => {
       const ran: string[] = [];
       let refusals = 0;
       const code = await pipe(t, ioWithInput([...lines, '']), (line) => {
-        if (line.includes(troubled) && refusals++ === 0) return '-TRYAGAIN log is full\r\n';
-        const commands = line.match(/SET \w \d|(GET|DEL) \w/g)!;
-        ran.push(...commands);
-        return `*${commands.length}\r\n${'+OK\r\n'.repeat(commands.length)}`;
+        if (line === troubled && refusals++ === 0) return '-TRYAGAIN log is full\r\n';
+        ran.push(line);
+        return '+OK\r\n';
       });
-      assert.deepEqual([code, ran, refusals], [0, lines, 2]);
+      assert.deepEqual([code, ran], [0, lines]);
     });
   }
 
@@ -145,69 +141,6 @@ describe('commands that are piped into a scripted node', () => {
       return isLost ? reset : '+OK\r\n';
     });
     assert.deepEqual([code, ran], [0, [...BY_TURNS, 'GET big', 'GET big', 'DEL big']]);
-  });
-
-  const INCREMENTS = [...Array.from({ length: 15 }, (_, i) => `INCR k${i + 1}`), ''];
-  const commandsIn = (line: string): string[] => line.match(/INCR \w+/g) ?? [];
-  const ones = (line: string): string =>
-    line.startsWith('INCR')
-      ? ':1\r\n'
-      : `*${commandsIn(line).length}\r\n${':1\r\n'.repeat(commandsIn(line).length)}`;
-
-  test('join consecutive writes, which keep their order if they are refused for a moment', async (t) => {
-    const io = ioWithInput(INCREMENTS);
-    const ran: string[][] = [];
-    let refusals = 0;
-    const code = await pipe(t, io, (line) => {
-      if (line.includes('k5') && refusals++ === 0) return '-TRYAGAIN log is full\r\n';
-      ran.push(commandsIn(line));
-      return ones(line);
-    });
-    assert.deepEqual(
-      [code, io.stdout.text, ran.flat()],
-      [0, '1\n'.repeat(15), INCREMENTS.slice(0, -1)],
-    );
-    assert.deepEqual(
-      ran.map(({ length }) => length),
-      [1, 2, 4, 8],
-    );
-  });
-
-  test('stop joining writes if the user may not send transactions', async (t) => {
-    const io = ioWithInput(INCREMENTS);
-    let refusals = 0;
-    const code = await pipe(t, io, (line) => {
-      if (line.startsWith('INCR')) return ones(line);
-      refusals++;
-      return '-NOPERM no permission\r\n';
-    });
-    assert.deepEqual(
-      [code, io.stdout.text, io.stderr.text, refusals],
-      [0, '1\n'.repeat(15), '', 1],
-    );
-  });
-
-  test('name every joined line whose outcome is unknown, and repeat none', async (t) => {
-    const io = ioWithInput(INCREMENTS);
-    const code = await pipe(t, io, (line) =>
-      line.includes('k5') ? '-REPLYTOOLONG it was lost\r\n' : ones(line),
-    );
-    assert.deepEqual(
-      [code, io.stdout.text],
-      [ExitCode.Unknown, `1\n1\n1\n\n\n\n\n${'1\n'.repeat(8)}`],
-    );
-    assert.deepEqual(io.stderr.text.match(/\d+(?=: Outcome unknown)/g), ['4', '5', '6', '7']);
-  });
-
-  test('lose only the first of the joined lines if none was applied in time', async (t) => {
-    const io = ioWithInput(INCREMENTS);
-    const code = await pipe(t, io, (line) =>
-      line.includes('k4') ? '-TRYAGAIN log is full\r\n' : ones(line),
-    );
-    assert.deepEqual(
-      [code, io.stdout.text],
-      [ExitCode.Unavailable, `1\n1\n1\n\n${'1\n'.repeat(11)}`],
-    );
   });
 
   test('hold few long replies at a time, however short the earlier ones were', async (t) => {
@@ -229,8 +162,8 @@ describe('commands that are piped into a scripted node', () => {
 describe('commands that are piped into a node', { skip: slow }, () => {
   const node = new OneNode();
 
-  async function pipe(lines: readonly string[], isSlow = false) {
-    const io = ioWithInput(lines, isSlow);
+  async function pipe(lines: readonly string[]) {
+    const io = ioWithInput(lines);
     const env = { DKVS_CONNECT: node.address, DKVS_TIMEOUT: '120s' };
     return await runDkvs([], { io, env });
   }
@@ -245,23 +178,6 @@ describe('commands that are piped into a node', { skip: slow }, () => {
       err.match(/line \d+(?=: WRONGTYPE)/g),
       rounds.map((i) => `line ${8 * i - 1}`),
     );
-  });
-
-  test('give joined writes the replies and errors that they get alone', async () => {
-    const odd = [
-      'SET j 1 EX never',
-      'HSET j f v',
-      'INCR',
-      'SET j 1 NX',
-      'SET j 9 GET',
-      '',
-      'GET j',
-    ];
-    const lines = odd.flatMap((line) => [...Array<string>(20).fill('INCR j'), line]);
-    const joined = await pipe(['SET j 0', ...lines, '']);
-    const alone = await pipe(['SET j 0', ...lines, ''], true);
-    assert.deepEqual([joined.code, joined.out, joined.err], [alone.code, alone.out, alone.err]);
-    assert.deepEqual(joined.err.match(/(?<=line )\d+/g), ['22', '43', '64']);
   });
 
   test('end before a SELECT, and stop if it fails', async () => {
