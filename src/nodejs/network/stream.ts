@@ -7,7 +7,7 @@ import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
 import { SendQueue } from './send-queue.ts';
 import { readArrived } from './shared-reads.ts';
-import { SLICE_BYTES, SlicedWriter } from './sliced-writer.ts';
+import { BRIDGE_SLICE_BYTES, SlicedWriter, sliceBytes } from './sliced-writer.ts';
 import { NEXT_STATES, type StreamState } from './stream-state.ts';
 
 /** Up to this size, pieces written in one turn are joined into one buffer. */
@@ -247,16 +247,11 @@ export class NodeStream implements Stream {
     const { socket, tcp, bridge } = this.sockets;
     this.pending = [];
     this.pendingBytes = 0;
-    if (socket !== tcp && bridge === null) {
-      if (this.slices !== null || socket.writableLength + pendingBytes > SLICE_BYTES) {
-        this.writeInSlices(pending);
-        return;
-      }
-    }
     const owesDrain = this.awaitsDrain || pendingBytes >= socket.writableHighWaterMark;
     this.isFlushing = true;
     this.sendQueue?.proceed();
-    if (bridge === null) writeAll(socket, pending, pendingBytes);
+    if (socket !== tcp && this.needsSlices(pendingBytes)) this.writeInSlices(pending);
+    else if (bridge === null) writeAll(socket, pending, pendingBytes);
     else bridge.carry(pendingBytes, () => writeAll(socket, pending, pendingBytes));
     this.isFlushing = false;
     // Node emits no drain event if the system has taken all bytes during `write`, so the stream reports
@@ -266,18 +261,24 @@ export class NodeStream implements Stream {
     }
   }
 
+  private needsSlices(bytes: number): boolean {
+    const { bridge, socket } = this.sockets;
+    if (this.slices !== null) return true;
+    return bridge === null
+      ? socket.writableLength + bytes > sliceBytes
+      : bridge.bufferedBytes + bytes > BRIDGE_SLICE_BYTES;
+  }
+
   private writeInSlices(pieces: readonly Uint8Array[]): void {
-    if (this.slices !== null) {
-      this.slices.add(pieces);
-      return;
-    }
-    this.slices = new SlicedWriter(this.sockets.socket, () => {
+    const { bridge, socket } = this.sockets;
+    const isFirst = this.slices === null;
+    this.slices ??= new SlicedWriter(socket, bridge, () => {
       this.slices = null;
       if (this.isEnding) this.release();
       else if (!this.isOver) this.onDrain();
     });
     this.slices.add(pieces);
-    this.slices.proceed();
+    if (isFirst || bridge !== null) this.slices.proceed();
   }
 
   keepSendingWhileBlocked(): void {
@@ -310,7 +311,14 @@ export class NodeStream implements Stream {
 
   /** Above a bridge, the TLS socket drains within `flush`, which reports that later. */
   private onDrain(): void {
-    if (!this.isFlushing && !this.awaitsDrain) this.report(() => this.handlers?.onDrain());
+    if (this.isFlushing) return;
+    const { slices } = this;
+    if (slices !== null && this.sockets.bridge !== null) {
+      this.isFlushing = true;
+      slices.proceed();
+      this.isFlushing = false;
+    }
+    if (!this.awaitsDrain) this.report(() => this.handlers?.onDrain());
   }
 
   private onConnect(): void {

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../protocol/errors.ts';
 import type { Pacer } from '../network/connection-work.ts';
+import { RECORD_BYTES_MAX } from '../network/sliced-writer.ts';
 import { plain, type Sockets } from '../network/stream.ts';
 import { Bridge, GATEWAY_PROTOCOL } from './bridge.ts';
 import { noticeIfBroken } from './broken-notice.ts';
@@ -13,7 +14,6 @@ import type { TlsMode, TlsNotice } from './settings.ts';
 /** A refused client gets this long to read the reason before its connection is closed. */
 const REFUSED_MS = 1000;
 const RECORD_HEADER_BYTES = 5;
-const RECORD_BYTES_MAX = 16_384;
 
 export interface TlsPolicyOptions {
   readonly mode: TlsMode;
@@ -56,6 +56,8 @@ export class TlsAcceptor {
     this.server = createServer({
       requestCert: needsClientCertificate,
       rejectUnauthorized: false,
+      // A paused socket reads on until it holds this much.
+      highWaterMark: RECORD_BYTES_MAX,
     });
     credentials.serve(this.server, needsClientCertificate);
     this.server.on('secureConnection', (socket) => this.secured(socket));

@@ -66,6 +66,12 @@ export class Bridge {
     return this.isEmpty ? 0 : this.writtenBytes - this.takenBytes;
   }
 
+  /** If not, the TCP socket will report a drain, or has failed. */
+  get hasRoom(): boolean {
+    const { tcp } = this;
+    return tcp.writable && tcp.writableLength < tcp.writableHighWaterMark;
+  }
+
   private get isEmpty(): boolean {
     return this.unfinishedWrites === 0 || this.tcp.writableLength === 0;
   }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextPass } from 'node:timers/promises';
 import { connect, TLSSocket } from 'node:tls';
+import { GATEWAY_PROTOCOL } from '../../../src/nodejs/tls/bridge.ts';
 import type { Stream } from '../../../src/platform/network.ts';
 import { MessageQueue, writeSlices } from '../../../src/protocol/fanout/message-queue.ts';
 import { SharedMessages } from '../../../src/protocol/fanout/shared-messages.ts';
@@ -14,13 +15,13 @@ const KIB = 1024;
 const SLICE_BYTES = 4 * KIB;
 const MESSAGE = new Uint8Array(32 * KIB);
 
-/** A subscriber with TLS at a port for clients, where it gets no bridge. */
-async function subscriber(t: TestContext) {
+/** A subscriber with TLS at a port for clients, where only gateways get a bridge. */
+async function subscriber(t: TestContext, ALPNProtocols: string[] = []) {
   const server = new Recorder();
   const accept = (stream: Stream) => Object.assign(server, { stream });
   const listener = bridgedNetwork().listen({ host: HOST, port: 0 }, accept, assert.ifError, true);
   await until(() => listener.address.port > 0, 'listening');
-  const client = connect({ ...listener.address, ca }).on('error', () => {});
+  const client = connect({ ...listener.address, ca, ALPNProtocols }).on('error', () => {});
   await once(client.resume(), 'session');
   t.after(() => {
     listener.close();
@@ -78,4 +79,27 @@ test('long writes reach TLS in slices, in order and without waiting for passes o
   assert.ok(lengths.length > 4 && Math.max(...lengths) <= 64 * KIB, `${lengths}`);
   await once(client, 'end');
   assert.ok(Buffer.concat(received).equals(Buffer.concat(pieces)));
+});
+
+test('a bridge encrypts a long write only as the kernel takes it', async (t) => {
+  const { client, server } = await subscriber(t, [GATEWAY_PROTOCOL]);
+  const { mock } = t.mock.method(TLSSocket.prototype, 'write');
+  const lengths = () => mock.calls.map(({ arguments: [bytes] }) => bytes!.length);
+  const pieces = [24 * KIB * KIB, 5, 300 * KIB].map((length, at) => Buffer.alloc(length, at + 1));
+  const whole = Buffer.concat(pieces);
+  for (const piece of pieces) {
+    server.stream.write(piece);
+    server.stream.flush();
+  }
+  const encryptedBytes = lengths().reduce((sum, length) => sum + length, 0);
+  assert.ok(encryptedBytes > 0 && encryptedBytes < whole.length / 2, `${encryptedBytes}`);
+  assert.ok(server.stream.bufferedBytes >= whole.length - encryptedBytes);
+  server.stream.end();
+  const received: Buffer[] = [];
+  await once(
+    client.on('data', (chunk: Buffer) => received.push(chunk)),
+    'end',
+  );
+  assert.ok(Buffer.concat(received).equals(whole));
+  assert.equal(Math.max(...lengths()), 256 * KIB);
 });
