@@ -18,7 +18,11 @@ test('the same password has the same hash only with the same salt', { skip: slow
 
 test('hashes of unknown forms, or too costly ones, match nothing', { skip: slow }, async () => {
   const first = await hash('pw', null);
-  for (const like of ['md5$1$2', first.replace('$15$', '$30$')]) {
+  for (const like of [
+    'md5$1$2',
+    first.replace('$15$', () => '$00$'),
+    first.replace('$15$', '$30$'),
+  ]) {
     assert.equal(await hash('pw', like), '');
   }
 });
@@ -29,4 +33,21 @@ test('hashing leaves the event loop free', { skip: slow }, async () => {
   await Promise.all([hash('a', null), hash('b', null)]);
   clearInterval(timer);
   assert.ok(turns > 5, String(turns));
+});
+
+test('a process without room gets the same hashes, and its event loop goes on', {
+  skip: slow,
+}, async () => {
+  const lean = new NodePasswords(() => false);
+  const first = await hash('pässword', null);
+  let turns = 0;
+  const timer = setInterval(() => turns++, 1).unref();
+  for (const cost of ['01', '03', '04', '09', '15']) {
+    const like = first.replace('$15$', () => `$${cost}$`);
+    const got = await new Promise((resolve) => lean.hash(Buffer.from('pässword'), like, resolve));
+    assert.equal(got, await hash('pässword', like));
+    assert.ok(isSlowHash(got as string));
+  }
+  clearInterval(timer);
+  assert.ok(turns > 20, `${turns} turns`);
 });
