@@ -295,7 +295,7 @@ export class EntryScope {
     work.settle();
     if (work.isExhausted) return tooMuchWork;
     const isInner = this.isInScript || this.isInTransaction;
-    if (isInner) work.memory.countsRemovals = true;
+    if (isInner) work.memory.removalBytesLeft = 0;
     if (!work.memory.beginCommand(isInner ? this.heldBytes + this.written.bytes : 0))
       return allowanceExceeded(work.memory.bytesMax);
     const { count } = this.observers.publications;

@@ -34,6 +34,7 @@ import { hasNoUser } from './entry-operation.ts';
 import { EntryScope } from './entry-scope.ts';
 import { Databases } from './memory/databases.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
+import { dropPassingBytes } from './memory/spare-buffers.ts';
 import { Observers } from './observers.ts';
 import { removalsAfter, removeDue } from './remove-due.ts';
 import { ReplicatedState } from './replicated-state.ts';
@@ -125,6 +126,15 @@ export class StateMachine extends StateView {
    *  @returns whether there is more to do */
   closeGaps(workMax: number): boolean {
     return this.state.databases.all.some((keyspace) => keyspace.closeGaps(workMax));
+  }
+
+  /** Gives up the buffers that are only kept for reuse, and the compiled scripts if they take more than
+   *  this. */
+  dropSpares(scriptBytesMax: number): void {
+    this.context.scriptEngine.shrink(scriptBytesMax);
+    for (const keyspace of this.state.databases.all) keyspace.dropSpares();
+    this.state.parts.history.spares.clear();
+    dropPassingBytes();
   }
 
   /** Continues from the state of a snapshot, which this machine takes over.
@@ -319,7 +329,7 @@ export class StateMachine extends StateView {
     if (command === null) return MALFORMED;
     if (!this.entry.isRead)
       this.allow(allowanceOf(record, ENTRY_HEADER_BYTES, state.dataBytes), record);
-    state.work.memory.countsRemovals = definition.needsMemory;
+    if (!definition.needsMemory) state.work.memory.favorRemovals();
     const ceilingBytes = ceilingOf(record, ENTRY_HEADER_BYTES);
     return ceilingBytes !== Number.POSITIVE_INFINITY && mayOutgrow(definition, command, state.rules)
       ? belowCeiling(this.context, record, () => this.run(definition, command))

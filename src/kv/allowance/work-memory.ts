@@ -12,14 +12,17 @@
  * - **Until the entry ends:** messages (`EntryScope.heldBytes`), and what scripts and transactions have
  *   written beside the old data of their undo (written-keys.ts).
  *
- * The blocks that a removal copies are free in a plain command that adds no data, because a full node
- * must be able to shrink. They are at most as large as the collection.
+ * A full node must be able to shrink. So a plain command that adds no data may take more for the blocks
+ * that its removals copy: the part of the process that the allowance leaves to clients and garbage.
  *
  * A command that allocates in another way must call `take` first. Garbage isn't counted, because the node
  * collects it during a long entry (replica/space/work-garbage.ts).
  */
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
+/** That part: this share of the allowance, and at least this much. */
+const REMOVALS_SHARE = 1 / 2;
+const REMOVALS_BYTES_MIN = 16 * 2 ** 20;
 
 /** Ends a command that would take its entry above the allowance. */
 export class AllowanceExceeded extends Error {
@@ -31,8 +34,8 @@ export class WorkMemory {
   bytesMax: number = UNLIMITED;
   /** What the scripts and transactions around the current command hold. Each restores it at its end. */
   outerBytes = 0;
-  /** Whether the blocks that a removal copies count. */
-  countsRemovals = true;
+  /** What removals may still copy besides the allowance. */
+  removalBytesLeft = 0;
   /** What the current command has taken. */
   private commandBytes = 0;
   /** The part of that in trees, which stays if the command stores them. */
@@ -49,7 +52,7 @@ export class WorkMemory {
   beginEntry(): void {
     this.bytesMax = UNLIMITED;
     this.outerBytes = 0;
-    this.countsRemovals = true;
+    this.removalBytesLeft = 0;
     this.builtBytes = 0;
   }
 
@@ -85,6 +88,17 @@ export class WorkMemory {
   build(bytes: number): void {
     this.builtBytes += bytes;
     this.take(bytes);
+  }
+
+  /** Call it before a plain command that adds no data. */
+  favorRemovals(): void {
+    this.removalBytesLeft = Math.max(REMOVALS_BYTES_MIN, REMOVALS_SHARE * this.bytesMax);
+  }
+
+  /** Like `build`, for a block that a removal copies. */
+  copyForRemoval(bytes: number): void {
+    if (bytes <= this.removalBytesLeft) this.removalBytesLeft -= bytes;
+    else this.build(bytes);
   }
 
   /** Takes back `build`, for a tree that the command has dropped. */

@@ -136,7 +136,7 @@ const SPARE_BLOCKS = 20;
 export class History {
   bytesMax: number;
   private blocks: Block[] = [];
-  private readonly spares = new SpareBuffers(SPARE_BLOCKS);
+  readonly spares: SpareBuffers = new SpareBuffers(SPARE_BLOCKS);
   /** The oldest record is at this place in the first block. */
   private startAt = 0;
   /** The size of the records. */

@@ -484,6 +484,11 @@ export class Keyspace {
     return this.compact(workMax);
   }
 
+  dropSpares(): void {
+    this.cells.slab.spares.clear();
+    this.collections.offHeap.slab.spares.clear();
+  }
+
   private compact(workMax: number): boolean {
     return this.compactKeys(workMax) || this.collections.compact(workMax);
   }

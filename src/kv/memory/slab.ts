@@ -58,11 +58,11 @@ export class Slab {
   owedWork = 0;
   /** A keyspace replaces this with the estimate that all databases share. */
   holes = new Holes();
+  readonly spares: SpareBuffers = new SpareBuffers(1);
   private readonly cellBytes: number[] = [0];
   private readonly pages: Page[] = [EMPTY];
   private readonly freeNumbers: number[] = [];
   private readonly classes: (SizeClass | undefined)[] = [];
-  private readonly spares = new SpareBuffers(1);
   private reserved = 0;
   /** The size of all free cells. */
   private unused = 0;

@@ -32,6 +32,11 @@ export class SpareBuffers {
     while (this.bytes > SPARE_BYTES_MAX || buffers.length > this.countMax)
       this.bytes -= buffers.shift()!.byteLength;
   }
+
+  clear(): void {
+    this.buffers.length = 0;
+    this.bytes = 0;
+  }
 }
 
 let shared = new Uint8Array(0);
@@ -41,4 +46,8 @@ export function passingBytes(length: number): Uint8Array {
   if (length > SPARE_BYTES_MAX) return new Uint8Array(length);
   if (length > shared.length) shared = new Uint8Array(Math.min(2 * length, SPARE_BYTES_MAX));
   return shared.subarray(0, length);
+}
+
+export function dropPassingBytes(): void {
+  shared = new Uint8Array(0);
 }

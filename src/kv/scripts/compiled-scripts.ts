@@ -19,8 +19,8 @@ const SOURCE_BYTE_BYTES = 3;
 export class CompiledScripts {
   /** Whether the cache was ever full. */
   hasOverflowed = false;
+  heapBytes = 0;
   private readonly bySource = new Map<string, Compiled>();
-  private heapBytes = 0;
 
   get(source: string): Compiled | undefined {
     return this.bySource.get(source);

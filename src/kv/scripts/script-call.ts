@@ -18,4 +18,6 @@ export interface ScriptEngine {
   check(source: string): Reply | string;
   /** Runs a script that `check` accepts. */
   run(source: string, call: ScriptCall): Reply;
+  /** Forgets the compiled scripts if they take more memory than this. No result depends on it. */
+  shrink(bytesMax: number): void;
 }

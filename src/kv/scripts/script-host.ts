@@ -190,6 +190,10 @@ class ScriptHost implements ScriptEngine {
     return mix(entry.index % 2 ** 32, entry.runs++);
   }
 
+  shrink(bytesMax: number): void {
+    if (this.compiled.heapBytes > bytesMax) this.compiled = new CompiledScripts();
+  }
+
   private compile(source: string): Compiled | Reply {
     const { entry, state } = this;
     const { luaEdition: edition, limitOnScriptFrames } = state.rules;

@@ -218,6 +218,19 @@ describe('an entry with little memory', { skip: slow }, () => {
       assert.equal(errorOf(machine, line), '', name);
   });
 
+  it('refuses a plain removal that would copy a collection of many times that size', () => {
+    const machine = machineOfLevel(FEATURE_LEVEL);
+    const add = script(
+      "local p=('x'):rep(999) for i=1,9e3 do redis.call('RPUSH','l',i%9>0 and p or 'a') end",
+    );
+    applyLines(machine, add, add, add, add);
+    const length = () => plain(machine.apply(nextEntry(machine, 'LLEN l')));
+    assert.match(errorOf(machine, 'LREM l 0 a'), REFUSED);
+    assert.equal(length(), 36_000);
+    for (let part = 0; part < 4; part++) assert.equal(errorOf(machine, 'LREM l 1000 a'), '');
+    assert.equal(length(), 32_000);
+  });
+
   it('delivers a backlog of tiny entries in pages', () => {
     const machine = machineOfLevel(FEATURE_LEVEL);
     const add = script("for i=1,5e4 do redis.call('XADD','s',i,'','') end");
