@@ -26,6 +26,7 @@ export type KeyspaceReader = Pick<
   | 'index'
   | 'size'
   | 'storedSize'
+  | 'storedItem'
   | 'keysCreated'
   | 'has'
   | 'get'

@@ -11,6 +11,9 @@ export const ENTERED_BYTES_MIN = 4096;
  *  much. */
 export const TRANSFER_BYTES: number = 64 * 1024;
 
+/** A long request is in memory this many times: twice while its input grows, as an entry, and as data. */
+export const REQUEST_COPIES = 4;
+
 /** A transfer begins if it fits into this share beside the clients that aren't stuck. */
 export const ROOM_SHARE: number = 5 / 8;
 /** The same for a transfer whose gateway or host has no other one under way. */
@@ -22,5 +25,7 @@ export const CROWDED_SHARE: number = 3 / 4;
 export const UPLOADS_SHARE: number = 1 / 16;
 /** The share for objects: open transactions, watches, blocked commands and subscriptions. */
 export const OBJECTS_SHARE: number = 1 / 2;
+/** The share for the connections themselves, once the process is short of headroom. */
+export const CONNECTIONS_SHARE: number = 1 / 4;
 /** Long transactions take turns while the objects that aren't stuck exceed this part of that share. */
 export const NEW_OBJECTS_SHARE: number = 1 / 4;

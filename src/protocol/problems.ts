@@ -272,7 +272,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
     ({ name, errorStorm: storm }) =>
       storm && [
         `Clients of ${name} have got ${storm.count} errors in the last minute, above all ${storm.code} at ${programIn(storm)}.`,
-        '"dkvs top" shows the errors by program and command, and "dkvs acl log" the missing permissions.',
+        '"dkvs top" shows the errors by program and command. "dkvs acl log" shows an administrator the missing permissions.',
       ],
   ),
 };

@@ -247,6 +247,7 @@ async function openReplica(
 ): Promise<Replica> {
   const seed = randomBytes(8);
   const limits = withDescriptors(settings.limits ?? defaultLimits, settings.log);
+  const memory = new NodeMemory(settings.memoryLimitBytes ?? null, settings.log);
   const options: NodeOptions = {
     raftTiming: defaultTiming,
     requestTiming: defaultRequestTiming,
@@ -254,6 +255,7 @@ async function openReplica(
     ...settings,
     limits,
     socketsMax: socketsMaxOf(limits),
+    hasTls: settings.tls !== undefined,
     adminUser: byteString(utf8Encode(settings.adminUser ?? 'admin')),
     joined,
     disk,
@@ -261,13 +263,13 @@ async function openReplica(
     network,
     clock: network.connectionWork.clock,
     host: new NodeHost(),
-    memory: new NodeMemory(settings.memoryLimitBytes ?? null, settings.log),
+    memory,
     random: new Prng(readU32(seed, 0) + (readU32(seed, 4) & 0x1fffff) * 2 ** 32),
     freshDirectoryId: randomBytes(CLUSTER_ID_BYTES),
     freshClusterId: randomBytes(CLUSTER_ID_BYTES),
     freshStartId: randomBytes(START_ID_BYTES),
     peerAuth: peerAuthOf(settings),
-    passwords: new NodePasswords(),
+    passwords: new NodePasswords((bytes) => memory.hasRoomFor(bytes)),
     probe: null,
     onEstablished,
     onFatal,

@@ -87,8 +87,10 @@ export class ClientService implements Service {
   /** Recent messages use the clients' memory, but at most half of what the clients leave free. A small
    *  share always stays, because subscribers need the messages most when links are dropped for memory. */
   private get recentMessagesBytesMax(): number {
-    const { bytesMax, usedBytes } = this.node.clients.ledger;
-    const shareBytes = Math.max(RECENT_MESSAGES_SHARE * bytesMax, (bytesMax - usedBytes) / 2);
+    const { bytesMax, roomBytes, usedBytes } = this.node.clients.ledger;
+    const ownBytes = this.node.subscriptions.recent.bytes;
+    const freeBytes = Math.min(bytesMax, roomBytes + ownBytes) - usedBytes;
+    const shareBytes = Math.max(RECENT_MESSAGES_SHARE * bytesMax, freeBytes / 2);
     return Math.min(this.node.limits.recentMessagesBytesMax, shareBytes);
   }
 

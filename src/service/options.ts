@@ -61,6 +61,8 @@ export interface NodeOptions extends ReplicaOptions {
   readonly passwords: Passwords;
   /** How many sockets of clients the process may open; no limit by default. */
   readonly socketsMax?: number;
+  /** Whether clients may connect with TLS, which takes more memory. */
+  readonly hasTls?: boolean;
   /** Closes an unprotected cluster (access/first-administrator.ts); null or absent: no user is
    *  created. */
   readonly adminPassword?: Uint8Array | null;

@@ -99,6 +99,20 @@ describe('a write with a session', () => {
     assert.equal(copies, 2);
   });
 
+  it('is unknown if a node has no memory to read the copy after a lost reply', async () => {
+    const cluster = new FakeCluster();
+    const counter = new Counter();
+    let copies = 0;
+    cluster.node(1, (args, time) => {
+      if (!args.includes('INCR')) return counter.answer(args, time);
+      return copies++ === 0 ? reset : lines('-OOM the command is too long');
+    });
+    const incr = start(cluster)('INCR', 'n');
+    await cluster.run(3000);
+    assert.equal((incr.result as UnavailableError).outcome, 'unknown');
+    assert.equal(copies, 2);
+  });
+
   it('takes no more round trips than a plain one', async () => {
     const times = [];
     for (const exactlyOnce of [false, true]) {

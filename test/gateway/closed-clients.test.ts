@@ -270,3 +270,19 @@ describe('while the leader is frozen, the gateway', { skip: slow }, () => {
     assert.equal(steady.call('GET k'), '$new');
   });
 });
+
+test('the reads of a client that has reset its connection produce no replies', {
+  skip: slow,
+}, () => {
+  const { connect, world } = setUp('the leader');
+  const outputBytes = () =>
+    Number(/total_net_output_bytes:(\d+)/.exec(connect().call('INFO stats'))![1]);
+  const script = connect(`SET long ${'v'.repeat(10_000)}`);
+  const before = outputBytes();
+  script.pipeline('PING', ...times(500, 'GET long'));
+  script.onChange = () => script.abandon();
+  world.run(1000);
+  assert.match(connect().call('INFO commandstats'), /cmdstat_get:calls=500,/);
+  const replies = Math.round((outputBytes() - before) / 10_000);
+  assert.ok(replies < 100, `${replies} replies`);
+});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import { SimMemory } from '../../src/sim/platform/memory.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
@@ -12,8 +13,9 @@ let serial = 0;
 const names = (count: number) => Array.from({ length: count }, () => `n${serial++}`).join(' ');
 
 for (const place of ['leader', 'gateway']) {
-  function start() {
+  function start(limits?: Limits) {
     const world = new GatewayWorld({
+      ...(limits && { limits }),
       prepare({ nodes }) {
         for (const node of nodes)
           node.memory = Object.assign(new SimMemory(() => 0), { limit: LIMIT_BYTES });
@@ -81,9 +83,59 @@ for (const place of ['leader', 'gateway']) {
       for (const one of all) assert.match(one.take(22), /QUEUED \[:\d( :0){19}\]$/);
     });
 
-    it('a single transaction may be longer than the memory for objects', () => {
-      const [one] = start().programs(1, 'MULTI', ...Array(60).fill(`SADD s ${names(50)}`));
-      assert.match(one!.call('EXEC'), /^\[:50( :0){59}\]$/);
+    it('a single transaction has room without headroom, unless the whole account is too small', () => {
+      const { world, programs } = start();
+      const exec = (count: number) =>
+        programs(1, 'MULTI', ...Array(count).fill(`SREM s ${names(50)}`))[0]!.call('EXEC');
+      assert.match(exec(28), /^\[:0( :0){27}\]$/);
+      assert.match(exec(60), /^-EXECABORT .* OOM /);
+      for (const { memory } of world.nodes) memory!.residentBytes = () => (11 / 12) * LIMIT_BYTES;
+      world.run(1000);
+      assert.match(exec(14), /^\[:0( :0){13}\]$/);
+    });
+
+    it('a command that is too long for the account is refused, and its client stays', () => {
+      const { programs, served } = start(defaultLimits);
+      const [one] = programs(1) as [Program];
+      for (const line of [`DEL ${names(9000)}`, `SET k ${'v'.repeat(300_000)}`])
+        assert.match(one.call(line), /^-OOM the command is too long/);
+      assert.equal(one.call(`SET k ${'v'.repeat(100_000)}`), '+OK');
+      served(one);
+    });
+
+    it('a burst of blocking pops with many keys is refused, and disconnects nobody', () => {
+      const { world, programs, served } = start();
+      const workers = programs(8);
+      for (const one of workers) {
+        one.pipeline(`BLPOP ${names(200)} queue 0`);
+        world.run(100);
+      }
+      served();
+      world.direct('RPUSH queue a b c d e f g h');
+      const replies = workers.map((one) => one.take());
+      assert.match(replies.join('; '), /^(\[[^;]*queue[^;]*; )+(-OOM [^;]*(; |$))+$/);
+    });
+
+    it('pops of many keys count from their first attempt', () => {
+      const { world, programs } = start();
+      for (const one of programs(20)) one.pipeline(`BLPOP ${names(200)} 0`);
+      const { machine } = world.leader!;
+      let most = 0;
+      for (let ms = 0; ms < 200; ms++) {
+        world.run(1);
+        most = Math.max(most, machine.awaitedKeys.count);
+      }
+      assert.ok(most >= 200 && most <= 600, `${most} keys were awaited at once`);
+    });
+
+    it('a pool that hoards watches keeps no other client from watching or blocking', () => {
+      const { world, programs } = start();
+      for (const one of programs(14)) one.call(`WATCH ${names(90)}`);
+      world.run(1500);
+      const [other] = programs(1) as [Program];
+      other.pipeline(`WATCH ${names(90)}`, 'MULTI', 'RPUSH queue job', 'EXEC');
+      assert.equal(other.take(4), '+OK +OK +QUEUED [:1]');
+      assert.match(other.call(`BLPOP ${names(90)} queue 0`), /job/);
     });
 
     it('a loader that always has a long transaction open starves no other one', () => {

@@ -24,7 +24,7 @@ const RESTARTS_MAX = 3;
  * What an error reply says about the session, not about the command. `lost` and `unsupported`: this
  * copy was not applied. `cancelled`: no copy was, and none will be: a leader with full disks has
  * refused an earlier one, or the client has asked for the outcome first. `forgotten`: the command
- * was applied, but its reply is gone.
+ * was applied, or may have been, but its reply is gone.
  */
 export type SessionRefusal = 'lost' | 'unsupported' | 'cancelled' | 'forgotten';
 
@@ -39,6 +39,8 @@ export function sessionRefusal(reply: RespValue, isRetry: boolean): SessionRefus
   if (code === 'NOSESSION') return 'lost';
   if (code === 'CANCELLED') return 'cancelled';
   if (code === 'REPLYTOOLONG' || code === 'ACKNOWLEDGED') return 'forgotten';
+  // The node has refused this copy without looking at the session.
+  if (isRetry && code === 'OOM') return 'forgotten';
   if (isRetry && needsNewerNodes(reply.text)) return 'unsupported';
   return code === 'ONCEFULL' ? 'unsupported' : null;
 }

@@ -282,7 +282,7 @@ export class Sessions {
   ): void {
     let { bytes, hash } = ENCODED_OK;
     let kept: KeptReply = reply;
-    if ((reply.kind === 'packed' || reply.kind === 'bulk') && reply.bytes.length > room) {
+    if ('bytes' in reply && reply.kind !== 'verbatim' && reply.bytes.length > room) {
       this.put(session, sequence, tooLongReply);
       return;
     }

@@ -2,17 +2,27 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { runInNewContext } from 'node:vm';
 import type { Log } from '../../platform/log.ts';
 import type { Collection, Memory } from '../../platform/memory.ts';
+import { useShortSlices } from '../network/sliced-writer.ts';
 import { BlockedHeap } from './blocked-heap.ts';
+import { findGlibc, type Glibc } from './glibc.ts';
 import { memoryPool, nodeLimit } from './memory-limit.ts';
 import { memoryLimitLine } from './memory-limit-line.ts';
 import { anonymousBytes, residentSetBytes } from './resident-set.ts';
-import { findTrim } from './trim.ts';
 
 /** The limit is read again after this time, because a container can be resized while it runs. */
 const POOL_VALID_MS = 2000;
 /** The share of the limit for each half of V8's young generation, and the most that V8 gives it. */
 const SEMI_SPACE_SHARE = 1 / 48;
 const SEMI_SPACE_BYTES_MAX = 64 * 2 ** 20;
+/** Above this share of the limit, the process trades speed for memory. */
+const TIGHT_SHARE = 3 / 4;
+/** The arguments of `Glibc.keepLittle`, as shares of the limit. */
+const FREE_END_SHARE = 1 / 1024;
+const MAPPED_SHARE = 1 / 48;
+/** A collection is repeated if it leaves less than this share of the heap, and a repetition is quick. */
+const SHRUNK_SHARE = 7 / 8;
+const QUICK_HEAP_BYTES = 64 * 2 ** 20;
+const ROOMY_SHARE = 7 / 8;
 
 /** The state of a flag of V8, which all instances share. */
 let mayHeapGrow = true;
@@ -31,7 +41,9 @@ export class NodeMemory implements Memory {
   private available = Number.POSITIVE_INFINITY;
   private readAtMs = Number.NEGATIVE_INFINITY;
   private collect: ((options?: object) => void) | null = null;
-  private trim: (() => void) | null = null;
+  /** Undefined until it is needed. */
+  private foundGlibc: Glibc | null | undefined;
+  private isTight = false;
 
   /**
    * @param givenBytes as for `nodeLimit`
@@ -72,17 +84,30 @@ export class NodeMemory implements Memory {
       this.collect({ type: 'minor' });
       return;
     }
-    // Without this flag, V8 leaves the gaps in its pages.
-    setFlagsFromString('--optimize-for-size');
+    // Without these flags, V8 leaves the gaps in its pages, and keeps empty pages for eight seconds.
+    setFlagsFromString('--optimize-for-size --memory-pool-timeout=0');
+    const heapBytes = getHeapStatistics().total_physical_size;
     if (kind === 'thorough')
       this.collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     else this.collect();
-    setFlagsFromString('--no-optimize-for-size');
+    // A collection returns only the pages that an earlier one has emptied.
+    const leftBytes = getHeapStatistics().total_physical_size;
+    if (leftBytes < SHRUNK_SHARE * heapBytes && leftBytes < QUICK_HEAP_BYTES) this.collect();
+    setFlagsFromString('--no-optimize-for-size --memory-pool-timeout=8');
+  }
+
+  /** Whether the process can grow by this much at once, and still has room for its clients. */
+  hasRoomFor(bytes: number): boolean {
+    return this.residentBytes() + bytes <= ROOMY_SHARE * this.limitBytes();
   }
 
   returnHoles(): void {
-    this.trim ??= findTrim() ?? (() => {});
-    this.trim();
+    this.glibc?.trim();
+  }
+
+  private get glibc(): Glibc | null {
+    if (this.foundGlibc === undefined) this.foundGlibc = findGlibc();
+    return this.foundGlibc;
   }
 
   /** The maximum of the young generation is fixed at the start, but its doubling can be switched off. */
@@ -95,7 +120,16 @@ export class NodeMemory implements Memory {
   }
 
   prepareGrowth(residentBytes: number): void {
-    this.blockedHeap?.extend(residentBytes);
+    const { blockedHeap, limit } = this;
+    blockedHeap?.extend(residentBytes);
+    const isTight = residentBytes > TIGHT_SHARE * limit;
+    if (isTight === this.isTight) return;
+    this.isTight = isTight;
+    useShortSlices(isTight);
+    setFlagsFromString(isTight ? '--no-large-page-pool' : '--large-page-pool');
+    // A blocked heap needs its long segments.
+    if (isTight && blockedHeap === null)
+      this.glibc?.keepLittle(FREE_END_SHARE * limit, MAPPED_SHARE * limit);
   }
 
   /** Call it before a node starts. Loading the program can make the young generation too large for a

@@ -1,11 +1,16 @@
 import { unreachable } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
+import { error } from '../../base/replies/reply.ts';
 import { tooLongKey, tooLongValue } from '../../kv/commands/checks.ts';
 import type { KeyPositions } from '../../kv/commands/command-info.ts';
 import { findCommand } from '../commands/command-table.ts';
 import { type ErrorReply, tooLong, tooLongLine, tooManyArguments, tooManyKeys } from '../errors.ts';
 import { requestLimits } from './request-parser.ts';
 import type { OversizedRequest } from './request-skipper.ts';
+
+const NO_MEMORY = error(
+  "OOM the command is too long for the node's free memory. Split it, delete keys, or raise the memory limit",
+);
 
 /** The error for a request that is too large. It says which limit the request exceeds. */
 export function oversizedError({ name, excess }: OversizedRequest, limits: Limits): ErrorReply {
@@ -14,6 +19,8 @@ export function oversizedError({ name, excess }: OversizedRequest, limits: Limit
   switch (excess.kind) {
     case 'line':
       return tooLongLine(inlineBytesMax);
+    case 'memory':
+      return NO_MEMORY;
     case 'request':
       return tooLong('command', excess.bytes, limits.entryBytesMax);
     case 'arguments': {

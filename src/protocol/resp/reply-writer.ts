@@ -267,6 +267,8 @@ export class RespWriter {
 
   private writeBulk(type: number, bytes: string): void {
     this.writeNumber(type, bytes.length);
+    // A longer block would begin with a copy of the earlier output, and be twice as long.
+    if (bytes.length > BLOCK_MAX && this.end - this.start >= PART_BYTES) this.pass(EMPTY_BYTES);
     this.reserve(bytes.length + 2);
     this.end += native.writeByteString(this.block, this.end, bytes);
     this.writeLineEnd();

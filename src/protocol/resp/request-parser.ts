@@ -27,6 +27,11 @@ const EMPTIES_AT_ONCE = 16;
 /** The array of offsets is reused after a command of up to this many arguments. Growing a new one would
  *  cost a short command 1 % of its instructions. */
 const REUSED_ARGUMENTS_MAX = 16;
+/** `FitsMemory` is asked only for arguments that end after this many bytes. */
+const ASKED_BYTES_MIN = 64 * 1024;
+
+/** Whether the process has the memory for a request with this many arguments and bytes. */
+export type FitsMemory = (count: number, bytes: number) => boolean;
 
 /**
  * Limits for requests, in bytes as sent. A larger request is skipped and returned as an
@@ -76,6 +81,7 @@ export interface Request {
  */
 export class RespParser {
   private readonly limits: RequestLimits;
+  private readonly fitsMemory: FitsMemory;
   /** The unread input, which starts at the current request. The parser's positions are relative to that
    *  start, so they stay valid when the bytes move. */
   private readonly input = new InputBuffer();
@@ -93,8 +99,9 @@ export class RespParser {
   private skipper: ArraySkipper | LineSkipper | null = null;
   private failed: ProtocolError | null = null;
 
-  constructor(limits: RequestLimits) {
+  constructor(limits: RequestLimits, fitsMemory: FitsMemory = () => true) {
     this.limits = limits;
+    this.fitsMemory = fitsMemory;
   }
 
   /** Number of bytes that have arrived and aren't part of a returned request. */
@@ -234,9 +241,10 @@ export class RespParser {
       return this.skipArray({ kind: 'argument', index: this.argumentsRead, bytes: length });
     }
     const cursor = input.lineEnd - input.at;
-    if (cursor + length + 2 > this.limits.requestBytesMax) {
-      return this.skipArray(null);
-    }
+    const bytes = cursor + length + 2;
+    if (bytes > this.limits.requestBytesMax) return this.skipArray(null);
+    if (bytes > ASKED_BYTES_MIN && !this.fitsMemory(this.argumentsRead + this.argsLeft, bytes))
+      return this.skipArray({ kind: 'memory' });
     this.cursor = cursor;
     this.bulkLength = length;
     return null;

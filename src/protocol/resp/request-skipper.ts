@@ -25,7 +25,9 @@ export type Excess =
   | { readonly kind: 'arguments'; readonly count: number }
   /** All arguments together are too large. */
   | { readonly kind: 'request'; readonly bytes: number }
-  | { readonly kind: 'line' };
+  | { readonly kind: 'line' }
+  /** It is within the limits, but the memory of its node is too small for it. */
+  | { readonly kind: 'memory' };
 
 /** A request that was skipped because it exceeds a limit. The connection can continue. */
 export interface OversizedRequest {

@@ -115,8 +115,9 @@ export interface SocketControl {
   readonly unparsedBytes: number;
   /** Charges the connection's memory against the limits for all clients. May disconnect the client. */
   account(): void;
-  /** Whether the ledger lets the client have these further objects. */
-  hasRoomFor(bytes: number): boolean;
+  /** Whether the ledger lets the client have these further objects.
+   *  @param displaces whether stuck clients would have to give way */
+  hasRoomFor(bytes: number, displaces?: boolean): boolean;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;
   /**
@@ -162,6 +163,9 @@ export interface RequestingClient extends Client {
   readonly activity: Readonly<ClientActivity>;
   readonly requester: Requester;
   readonly dispatcher: RequestEntrance;
+  readonly socket: Pick<SocketControl, 'hasRoomFor'>;
+  /** The memory of its ticket (waiting/tickets.ts); 0 if it has none. */
+  ticketBytes: number;
   /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
   proceed(nowMs: number): boolean;
 }

@@ -101,7 +101,7 @@ export class Transaction {
   /** The database of the next queued command. MULTI sets it. */
   database = 0;
   /** The number of arguments that the TRANSACTION command for this queue would have. */
-  private queuedArguments = 0;
+  queuedArguments = 0;
   /** The last SELECT, queued or before MULTI, is refused. MULTI sets it. */
   isSelectRefused = false;
   /** A queued script follows a refused SELECT. Then no script of the transaction can use FLUSHDB. */
@@ -212,9 +212,15 @@ export class Transaction {
     }
   }
 
-  /** The client of a gateway has watched keys on an earlier link. They count as changed. */
+  /** The client has watched keys on an earlier link of its gateway, or more than fit. They count as
+   *  changed. */
   watchWasLost(): void {
     this.missedKeys.add('');
+  }
+
+  /** Whether EXEC will return null, whatever else the client watches. */
+  get hasLostWatch(): boolean {
+    return this.missedKeys.has('');
   }
 
   /** Continues a transaction that was aborted on an earlier link of a gateway's client. */

@@ -31,6 +31,7 @@ import type { Occupant } from './places/places.ts';
 
 /** One client, as command handlers get it (client.ts). Its parts own the state. */
 export class ClientConnection implements ListedClient, RequestingClient, Occupant {
+  ticketBytes = 0;
   readonly id: number;
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;

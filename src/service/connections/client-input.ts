@@ -1,9 +1,14 @@
 import type { Limits } from '../../base/limits.ts';
 import type { Stream } from '../../platform/network.ts';
-import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
+import { type FitsMemory, RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
 import { HEAP } from '../requests/heap-use.ts';
 import type { RefusalWindow } from '../requests/refusal-window.ts';
 import { InputBacklog } from './memory/input-backlog.ts';
+
+interface Node {
+  readonly limits: Limits;
+  readonly clients: { readonly ledger: { readonly takesRequest: FitsMemory } };
+}
 
 /** Where the next bytes of a client go. Each state may follow any other. */
 type Flow =
@@ -26,9 +31,9 @@ export class ClientInput {
   /** What the parser held before `release`. */
   private releasedBytes = 0;
 
-  constructor(stream: Stream, limits: Limits, window: RefusalWindow) {
+  constructor(stream: Stream, { clients, limits }: Node, window: RefusalWindow) {
     this.stream = stream;
-    this.parser = new RespParser(requestLimits(limits));
+    this.parser = new RespParser(requestLimits(limits), clients.ledger.takesRequest);
     this.window = window;
   }
 

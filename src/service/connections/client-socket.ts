@@ -91,7 +91,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     this.connection = connection;
     this.node = node;
     this.stream = stream;
-    this.input = new ClientInput(stream, node.limits, connection.requester.window);
+    this.input = new ClientInput(stream, node, connection.requester.window);
     this.remaining = new RemainingCommands(connection, node, this.input);
     this.late = new LateInput(node.outages, connection.requester);
   }
@@ -303,8 +303,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return this.uploadSinceMs !== null && !this.input.isPaused;
   }
 
-  hasRoomFor(bytes: number): boolean {
-    return this.node.clients.ledger.hasRoomFor(this.connection, bytes);
+  hasRoomFor(bytes: number, displaces = false): boolean {
+    return this.node.clients.ledger.hasRoomFor(this.connection, bytes, displaces);
   }
 
   account(): void {

@@ -27,7 +27,7 @@ const FREE_BYTES_MAX = 1024 * 1024;
 export interface TrunkNode {
   readonly clock: Clock;
   readonly log: Log;
-  readonly memory: { readonly bytesMax: number; readonly usedBytes: number };
+  readonly memory: { readonly roomBytes: number; readonly usedBytes: number };
   readonly places: Places;
   /** Has `flush` called when the clients have written the replies of this turn. */
   flushLater(trunk: { flush(): void }): void;
@@ -130,8 +130,8 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner, Occupant {
   // The members of `TrunkOwner`.
 
   get spareBytes(): number {
-    const { bytesMax, usedBytes } = this.trunks.node.memory;
-    return OFFERED_SHARE * Math.max(0, bytesMax / 2 - usedBytes);
+    const { roomBytes, usedBytes } = this.trunks.node.memory;
+    return OFFERED_SHARE * Math.max(0, roomBytes / 2 - usedBytes);
   }
 
   readonly accept = (link: Stream): StreamHandlers | null => {

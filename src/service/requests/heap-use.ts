@@ -8,6 +8,8 @@
 export const HEAP = {
   /** A kept argument: a typed array and its buffer, which holds up to 64 bytes inside the heap. */
   argument: 256,
+  /** The most that an argument takes on any member while its command runs. */
+  runningArgument: 400,
   /** An argument of a command that hasn't arrived completely: two numbers in an array that grows. */
   offsets: 24,
   /** The following ones also keep a name, whose length is added. */
@@ -15,9 +17,9 @@ export const HEAP = {
   awaitedKey: 704,
   channel: 384,
   pattern: 896,
-  /** An idle connection with TLS, most of which is outside the heap, and an idle link of a gateway. */
-  socket: 40 * 1024,
-  link: 8 * 1024,
+  /** An idle connection or link, and what TLS adds to it, mostly outside the heap. */
+  connection: 8 * 1024,
+  tls: 56 * 1024,
 } as const;
 
 /** The part of the heap that all clients together may use. Commands and scripts need the rest. */

@@ -65,7 +65,7 @@ export const ELSEWHERE: Index = index(Number.MAX_SAFE_INTEGER);
 /** These error codes describe only the latest copy of a retried command, not the earlier copies. */
 const OF_LATEST_COPY: ReadonlySet<string> = new Set([
   ...NOT_APPLIED_CODES,
-  ...['NOSESSION', 'ONCEFULL', 'ACKNOWLEDGED', 'REPLYTOOLONG', 'NOPERM', 'NOAUTH'],
+  ...['NOSESSION', 'ONCEFULL', 'ACKNOWLEDGED', 'REPLYTOOLONG', 'NOPERM', 'NOAUTH', 'OOM'],
 ]);
 
 /** Turns an error in `OF_LATEST_COPY` into UNKNOWN, because an earlier copy may have been applied. */
@@ -262,7 +262,8 @@ class MutableRequest implements PipelinedCommand {
     const isEncoded = forwarded === null || forwarded instanceof Uint8Array;
     this.forwardedBytes = isEncoded ? forwarded : null;
     this.lentWords = isEncoded ? null : forwarded;
-    this.bytes = record.length + (isEncoded ? (forwarded?.length ?? 0) : encodedBytes(forwarded));
+    const sentBytes = isEncoded ? (forwarded?.length ?? 0) : encodedBytes(forwarded);
+    this.bytes = record.length + sentBytes + traits.heapBytes;
   }
 
   get isAnswered(): boolean {
@@ -326,9 +327,11 @@ class MutableRequest implements PipelinedCommand {
   keep(spec: CommandSpec, args: readonly Uint8Array[]): void {
     const { lentWords } = this;
     this.lentWords = null;
-    if (this.state !== 'waiting') return;
-    if (lentWords !== null) this.forwardedBytes = encodeRequestIn(forwardedCommands, lentWords);
-    this.hashSlot ||= commandSlot(spec, args);
+    const isWaiting = this.state === 'waiting';
+    if (isWaiting && lentWords !== null)
+      this.forwardedBytes = encodeRequestIn(forwardedCommands, lentWords);
+    // If a later leader drops the entry, MOVED names its slot.
+    if (isWaiting || this.redirectForm === 'moved') this.hashSlot ||= commandSlot(spec, args);
   }
 
   countAs(spec: CommandSpec, sent: SentCommand | null): void {

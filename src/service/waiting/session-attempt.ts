@@ -8,6 +8,7 @@ import type { OuterCommand, RequestingClient, RequestParts, Services } from '../
 import { newRequest } from '../requests/new-request.ts';
 import { isCancellation } from '../requests/request.ts';
 import { demandOf } from './demand.ts';
+import { hasRoomToWait } from './room.ts';
 
 const isNothing = ({ kind }: Reply): boolean => kind === 'null' || kind === 'null-array';
 
@@ -24,9 +25,10 @@ export function attemptInSession(
   outer: OuterCommand,
 ): Reply | null {
   const { tickets } = services.waiting;
-  const kept = copyAll(args);
-  const parsed = spec.parse(kept, services.limits);
-  if (parsed.kind === 'error') {
+  // Without room, the attempt gets no ticket. If it finds nothing, its wait is refused.
+  const kept = hasRoomToWait(client, args.length) ? copyAll(args) : null;
+  const parsed = kept && spec.parse(kept, services.limits);
+  if (kept === null || parsed === null || parsed.kind === 'error') {
     client.dispatcher.replicate(spec, args, false, outer);
     return null;
   }

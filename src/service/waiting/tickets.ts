@@ -4,6 +4,7 @@ import type { StateView } from '../../kv/state-view.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Requester } from '../requests/request.ts';
 import type { Demand } from './demand.ts';
+import { waitBytes } from './room.ts';
 import type { Waiter, WaitQueue, WaitQueues } from './wait-queues.ts';
 
 /*
@@ -22,6 +23,8 @@ export const TAKE_MS = 250;
 /** The connection that holds a ticket. */
 interface Holder {
   readonly requester: Pick<Requester, 'sender'>;
+  /** The memory of its ticket, for the ledger; 0 if it has none. */
+  ticketBytes: number;
 }
 
 /** What tickets need of `WaitingCommands`. */
@@ -162,6 +165,7 @@ export class Tickets {
     held?.leave();
     const ticket = new Ticket(holder, demand, this.scheduler);
     this.byHolder.set(holder, ticket);
+    holder.ticketBytes = waitBytes(demand.wants.length);
     return ticket;
   }
 
@@ -169,10 +173,14 @@ export class Tickets {
   answered(holder: Holder, ticket: Ticket, continues: boolean): void {
     if (this.byHolder.get(holder) !== ticket) return;
     if (continues) ticket.expectRequest();
-    else {
-      this.byHolder.delete(holder);
-      ticket.leave();
-    }
+    else this.drop(holder);
+  }
+
+  drop(holder: Holder): void {
+    const ticket = this.byHolder.get(holder);
+    this.byHolder.delete(holder);
+    holder.ticketBytes = 0;
+    ticket?.leave();
   }
 
   /** Ends a pop that isn't in ONCE WAIT, unless its attempt in flight takes an element.

@@ -1,5 +1,5 @@
 import { copyAll, loopStep } from '../../base/long-loops.ts';
-import type { Reply } from '../../base/replies/reply.ts';
+import { error, type Reply } from '../../base/replies/reply.ts';
 import { type KeyEvents, splitFullName } from '../../kv/changes/awaited-keys.ts';
 import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
@@ -10,6 +10,7 @@ import { routeOf } from '../requests/route.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { demandOf } from './demand.ts';
 import { LogTime } from './log-time.ts';
+import { hasRoomToWait } from './room.ts';
 import { TAKE_MS, Tickets } from './tickets.ts';
 import { type Waiter, type WaitQueue, WaitQueues } from './wait-queues.ts';
 import { WaitingCommand } from './waiting-command.ts';
@@ -17,6 +18,10 @@ import { WaitingCommand } from './waiting-command.ts';
 /** The shortest wait for a pending entry to become idle. It limits the rate of attempts while the
  *  log's clock stands still. */
 const CLAIM_DELAY_MIN_MS = 10;
+
+const NO_ROOM = error(
+  "OOM the node's memory for blocked commands is full, and this one would hold the most. Wait for fewer keys",
+);
 
 /**
  * Schedules the blocking commands of this node's clients. The commands that wait for the same thing at a
@@ -62,7 +67,7 @@ export class WaitingCommands {
    * Starts a blocking command.
    * @param args valid only during this call
    * @param takes false for ONCE WAIT
-   * @returns the command, or an error about its arguments
+   * @returns the command, or an error
    */
   begin(
     client: RequestingClient,
@@ -73,6 +78,10 @@ export class WaitingCommands {
     takes = true,
   ): WaitingCommand | Reply {
     const { clock } = this.context.options;
+    if (!hasRoomToWait(client, args.length)) {
+      this.tickets.drop(client);
+      return NO_ROOM;
+    }
     const kept = copyAll(args);
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;

@@ -64,3 +64,27 @@ test('a node with little memory keeps its heap small and dense', { skip: slow },
   assert.ok(oldUsedShare > 0.8, `only ${oldUsedShare} of the old generation is used`);
   assert.ok(spacesWith(4096).youngMib > 8);
 });
+
+const LINUX = { skip: slow || (process.platform !== 'linux' && 'needs /proc') };
+
+/** Runs code in a new process that has `NodeMemory`. @returns what it prints, as JSON */
+function printedBy(code: string) {
+  const module = new URL('../../../src/nodejs/memory/memory.js', import.meta.url);
+  const source = `import { NodeMemory } from ${JSON.stringify(module)}; ${code}`;
+  return JSON.parse(`${execFileSync(process.execPath, ['--input-type=module', '-e', source])}`);
+}
+
+test('a collection returns the pages that it has emptied', LINUX, () => {
+  const grownBytes = printedBy(`
+    const memory = new NodeMemory(2 ** 28);
+    memory.fitHeap();
+    const emptyBytes = memory.residentBytes();
+    const fill = () => { for (let i = 0; i < 1e6; i++) globalThis.kept = { i, a: 1, b: 2, kept }; };
+    globalThis.kept = null;
+    fill();
+    kept = null;
+    await new Promise(setImmediate);
+    memory.collectGarbage();
+    console.log(String(memory.residentBytes() - emptyBytes));`);
+  assert.ok(grownBytes < 25e6, `${grownBytes} bytes have stayed`);
+});

@@ -46,7 +46,7 @@ export class TrunkNetwork implements Network {
     this.trunks = new Trunks({
       clock,
       log: (line) => this.logs.push(line),
-      memory: { bytesMax: clientsBytesMax, usedBytes: 0 },
+      memory: { roomBytes: clientsBytesMax, usedBytes: 0 },
       places: new Places(defaultLimits, clock),
       flushLater: (trunk) => clock.soon(() => trunk.flush()),
     });

@@ -22,6 +22,7 @@ class Process {
   load = 0;
   garbage = 0;
   isGarbageYoung = false;
+  drops = 0;
   readonly collections: Collection[] = [];
   readonly returned: number[] = [];
   private nowMs = 0;
@@ -44,6 +45,10 @@ class Process {
     this,
     this.nowMs,
   );
+
+  dropSpares(): void {
+    this.drops++;
+  }
 
   get snapshotBytes(): number {
     return this.dataBytes;
@@ -214,10 +219,10 @@ describe('the budget of the data', () => {
       [900, 25, 25],
       [900, 40, 0],
       [1005, 33, 33],
-      [1020, 25, 0],
-      [1020, 8, 8],
-      [1100, 25, 0],
-      [1100, 8, 0],
+      [1020, 25, 25],
+      [1100, 16, 0],
+      [1100, 12, 12],
+      [1150, 8, 0],
       [1150, 4, 4],
     ] as const) {
       const process = new Process();
@@ -227,6 +232,34 @@ describe('the budget of the data', () => {
       process.change(0, 0, -garbage);
       assert.equal(process.garbage, left);
     }
+  });
+
+  it("takes the workers' margin from the clients' account", () => {
+    const process = new Process();
+    process.change(852, 852, 852);
+    const before = process.budget.clientsBytesMax;
+    process.change(30, 30, 30);
+    assert.equal(before - process.budget.clientsBytesMax, 30 * MIB);
+  });
+
+  it('drops the spare buffers before a full collection', () => {
+    const process = new Process();
+    process.change(500, 500, 1000);
+    process.garbage = 50;
+    process.change(0, 0, 0);
+    assert.deepEqual([process.collections, process.drops], [['young', 'full'], 1]);
+  });
+
+  it('takes the memory of clients for garbage only once they have released it', () => {
+    const process = new Process();
+    process.budget.measureClients = () => process.load * MIB;
+    process.change(500, 500, 1000);
+    process.load = 50;
+    process.change(0, 0, 0);
+    assert.deepEqual(process.collections, []);
+    [process.load, process.garbage] = [0, 50];
+    process.change(0, 0, 0);
+    assert.equal(process.garbage, 0);
   });
 
   it('needs no full collection for data that grows, or for young garbage', () => {

@@ -10,7 +10,13 @@ import { MemoryLimit } from '../../../src/replica/space/memory-limit.ts';
 const MIB = 2 ** 20;
 
 test("a node doesn't blame other programs for the pages of its deleted data", () => {
-  const machine = { dataBytes: 150 * MIB, memoryBytes: 150 * MIB, gapBytes: 0, snapshotBytes: 0 };
+  const machine = {
+    dataBytes: 150 * MIB,
+    memoryBytes: 150 * MIB,
+    gapBytes: 0,
+    snapshotBytes: 0,
+    dropSpares() {},
+  };
   const memory = {
     limitBytes: () => 300 * MIB,
     residentBytes: () => 250 * MIB,

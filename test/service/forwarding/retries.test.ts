@@ -39,7 +39,7 @@ describe('a forwarded write in a session', () => {
     harness.expectAnswers('INCR b: ERR');
   });
 
-  for (const code of ['NOSESSION', 'ONCEFULL', 'ACKNOWLEDGED', 'NOPERM', 'NOAUTH']) {
+  for (const code of ['NOSESSION', 'ONCEFULL', 'ACKNOWLEDGED', 'NOPERM', 'NOAUTH', 'OOM']) {
     test(`has an unknown outcome if its first copy is lost and the second gets ${code}`, () => {
       const harness = new RequestHarness();
       harness.forward('INCR a');

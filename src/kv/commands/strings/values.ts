@@ -2,6 +2,7 @@ import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { addInt64, type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import {
+  blob,
   bulk,
   type ErrorReply,
   error,
@@ -49,6 +50,10 @@ export const TOO_LONG = limitError(
 const LIMITED = "Limited to --value-bytes-max, with Redis's error.";
 const EMPTY = bulk('');
 
+/** A longer value is sent as bytes. As a string, it would be copied twice, and stay in memory until a
+ *  full garbage collection. */
+const TEXT_BYTES_MAX = 256 * 1024;
+
 export const get = defineCommand({
   ...oneKey('get'),
   syntax: 'GET key',
@@ -65,8 +70,12 @@ export const get = defineCommand({
   returnsValues: true,
   opcode: 2,
   apply(state, { key }) {
-    const value = state.keyspace.value(key);
-    return value === undefined ? NULL : bulk(value);
+    const { entry, keyspace } = state;
+    const isInner = entry.runsScript || entry.runsTransaction;
+    const value = keyspace.value(key, isInner ? Number.POSITIVE_INFINITY : TEXT_BYTES_MAX);
+    if (value === undefined) return NULL;
+    const bytes = value === '' ? keyspace.storedItem(key)!.valueBytes : null;
+    return bytes === null || bytes.length === 0 ? bulk(value) : blob(bytes.slice());
   },
 });
 

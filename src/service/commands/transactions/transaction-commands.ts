@@ -138,7 +138,9 @@ export const watch: RequestHandler = (connection, services, args) => {
   if (transaction.isQueueing) return watchInside;
   const { limits } = services;
   const { database } = connection.settings;
-  const { distinct, watched } = transaction.planWatch(args.slice(1), database);
+  // After a lost watch, EXEC returns null anyway. One key is enough to keep it at this node.
+  const wanted = args.slice(1, transaction.hasLostWatch ? 2 : args.length);
+  const { distinct, watched } = transaction.planWatch(wanted, database);
   const looking =
     watched > guardsMaxOf(limits)
       ? tooManyKeys(watched, guardsMaxOf(limits))

@@ -35,7 +35,9 @@ export class MemoryCharge {
     const buffers = isStranger ? used : entered(used);
     const { heapBytes } = dispatcher;
     const blockedBytes = socket.deferred?.isBlocking === true ? heapBytes : 0;
-    const objects = entered(transaction.heldBytes + subscribed.heldBytes + blockedBytes);
+    // A wait shares its keys with its ticket.
+    const popBytes = Math.max(blockedBytes, connection.ticketBytes);
+    const objects = entered(transaction.heldBytes + subscribed.heldBytes + popBytes);
     const args = entered(input.heapBytes + heapBytes - blockedBytes + output.heapBytes);
     const { last } = this;
     const isSame = buffers === last.buffers && objects === last.objects && args === last.args;

@@ -4,9 +4,12 @@ import { Book } from '../../../ledger/book.ts';
 import { Ledger } from '../../../ledger/ledger.ts';
 import {
   CHECK_MS,
+  CONNECTIONS_SHARE,
   FIRST_ROOM_SHARE,
   NEW_OBJECTS_SHARE,
   OBJECTS_SHARE,
+  REQUEST_COPIES,
+  ROOM_SHARE,
   STUCK_MS,
   TRANSFER_BYTES,
 } from '../../../ledger/rules.ts';
@@ -22,7 +25,7 @@ import { TransactionTurns } from './transaction-turns.ts';
 
 const FULL = {
   buffers:
-    'The incomplete commands and unread replies of all clients exceeded clientsBytesMax, or their part of the memory limit',
+    'The incomplete commands and unread replies of all clients filled their part of the memory. Read replies sooner, or raise the memory limit',
   heap:
     'The open transactions, watched keys, blocked commands and subscriptions of all clients filled their ' +
     'part of the memory. Use fewer, or raise the memory limit',
@@ -50,10 +53,13 @@ export class NodeLedger extends Ledger<ClientConnection> {
   private readonly memory: MemoryBudget;
   private readonly node: NodeServices;
   private readonly heapBytesMax: number;
+  private readonly hasTls: boolean;
   private readonly transactions = new TransactionTurns();
 
-  constructor({ clock, host, limits, log }: NodeOptions, node: NodeServices, memory: MemoryBudget) {
+  constructor(options: NodeOptions, node: NodeServices, memory: MemoryBudget) {
+    const { clock, hasTls = false, host, limits, log } = options;
     super(clock);
+    this.hasTls = hasTls;
     this.limits = limits;
     this.log = log;
     this.memory = memory;
@@ -86,7 +92,8 @@ export class NodeLedger extends Ledger<ClientConnection> {
       clientsBytesMax - this.objectBytes,
       this.usedBytes + headroomBytes,
     );
-    return Math.min(this.bytesMax, Math.max(this.limits.entryBytesMax, possibleBytes));
+    const leastBytes = Math.min(this.limits.entryBytesMax, clientsBytesMax / 8);
+    return Math.min(this.bytesMax, Math.max(leastBytes, possibleBytes));
   }
 
   /** `clientOutputBytesMax`, lowered in the same proportion. */
@@ -118,33 +125,53 @@ export class NodeLedger extends Ledger<ClientConnection> {
   }
 
   /** Whether the client may have these further objects. The last part of the memory is kept for clients
-   *  that hold less than another one. */
-  hasRoomFor(client: ClientConnection, bytes: number): boolean {
+   *  that hold less than half as much as another one.
+   *  @param displaces whether stuck clients would have to give way */
+  hasRoomFor(client: ClientConnection, bytes: number, displaces: boolean): boolean {
     const { objects } = this;
-    if (objects.bytes + bytes <= FIRST_ROOM_SHARE * this.objectBytesMax) return true;
+    const stayingBytes = objects.bytes - (displaces ? objects.stuckBytes : 0);
+    if (stayingBytes + bytes <= FIRST_ROOM_SHARE * this.objectBytesMax) return true;
     const { greediest } = objects;
-    return greediest !== null && objects.bytesOf(client) + bytes < objects.bytesOf(greediest);
+    return greediest !== null && 2 * (objects.bytesOf(client) + bytes) < objects.bytesOf(greediest);
   }
 
   /** Whether the node must accept no more connections from those that have many. The estimate alone
    *  would refuse connections that fit, and a lack of headroom alone may pass. */
   isFullWith(sockets: number, links: number): boolean {
-    const bytes = sockets * HEAP.socket + links * HEAP.link;
-    return this.memory.headroomBytes < 0 && bytes > this.objectBytesMax / 2;
+    const { clientsBytesMax, headroomBytes } = this.memory;
+    const tlsBytes = this.hasTls ? sockets * HEAP.tls : 0;
+    const bytes = tlsBytes + (sockets + links) * HEAP.connection;
+    // The buffers of TLS double with the first long request, and no account can take them back.
+    return headroomBytes < tlsBytes && bytes > CONNECTIONS_SHARE * clientsBytesMax;
   }
+
+  /** Whether a request with this many arguments and bytes would have room if it were alone. */
+  readonly takesRequest = (count: number, bytes: number): boolean => {
+    const { clientsBytesMax, lendableBytes } = this.memory;
+    const roomBytes = ROOM_SHARE * clientsBytesMax + (1 - ROOM_SHARE) * lendableBytes;
+    return count * HEAP.runningArgument + REQUEST_COPIES * bytes <= roomBytes;
+  };
 
   /** Records the memory of a connection. May take memory from any connection, including this one. */
   charge(client: ClientConnection, charge: Charge, isStranger: boolean): void {
     const { strangers } = this;
+    // A turn may read from thousands of connections.
+    this.memory.run(this.clock.now());
     this.buffers.set(client, charge.buffers);
     this.objects.set(client, charge.objects);
     this.args.set(client, charge.args);
     strangers.set(client, isStranger ? charge.buffers : 0);
     if (charge.buffers + charge.objects > 0) this.checkLater();
     while (strangers.bytes > this.limits.clientStrangersBytesMax) strangers.greediest!.shed();
+    if (charge.objects > TRANSFER_BYTES) this.limitTransaction(client);
     this.limitObjects();
     this.limitArguments();
     this.limitBuffers();
+  }
+
+  /** Called when a long reply was computed, even if it was then dropped. */
+  computed(bytes: number): void {
+    this.memory.allocated(bytes, this.clock.now());
   }
 
   /** Called when a stranger has run a command. */
@@ -186,10 +213,10 @@ export class NodeLedger extends Ledger<ClientConnection> {
     const { objects } = this;
     const excessBytes = objects.bytes - this.objectBytesMax;
     if (excessBytes <= 0) return false;
-    // One transaction may grow to the length of an entry, and beyond that for as long as the process can.
+    // One transaction may take the whole share, even without headroom.
     const client = objects.greediest!;
     const { heldBytes, isQueueing } = client.transaction;
-    const hasRoom = this.memory.headroomBytes > 0 || heldBytes <= 2 * this.limits.entryBytesMax;
+    const hasRoom = heldBytes <= OBJECTS_SHARE * this.memory.clientsBytesMax;
     const mayGrow = isQueueing && hasRoom && objects.idleMsOf(client) < STUCK_MS;
     return objects.bytes > this.heapBytesMax || excessBytes > (mayGrow ? heldBytes : 0);
   }
@@ -207,25 +234,38 @@ export class NodeLedger extends Ledger<ClientConnection> {
     }
   }
 
-  /** A transaction fails without harm, so its client can stay. */
+  /** EXEC makes one request of the queue, which has two more copies of each byte. */
+  private limitTransaction(client: ClientConnection): void {
+    const { queuedArguments, queuedBytes } = client.transaction;
+    if (
+      queuedBytes > 0 &&
+      !this.takesRequest(queuedArguments, (1 + 2 / REQUEST_COPIES) * queuedBytes)
+    )
+      this.takeObjects(client);
+  }
+
   private limitObjects(): void {
     const { objects } = this;
-    while (objects.bytes > 0 && this.hasTooManyObjects) {
-      const client = present(objects.firstToGo('bytes'), 'a client with objects');
-      const { transaction } = client;
-      const { heldBytes } = transaction;
-      const bytes = objects.bytesOf(client);
-      const mayStay = 2 * heldBytes >= bytes && transaction.giveUp();
-      objects.set(client, mayStay ? Math.max(0, bytes - heldBytes) : 0);
-      this.warn(
-        mayStay ? 'Failed the transaction of' : 'Disconnected',
-        client,
-        'held the most',
-        'heap',
-      );
-      // A gateway would restore the objects on a new link.
-      if (!mayStay) client.expel();
-    }
+    while (objects.bytes > 0 && this.hasTooManyObjects)
+      this.takeObjects(present(objects.firstToGo('bytes'), 'a client with objects'));
+  }
+
+  /** A transaction fails without harm, so its client can stay. */
+  private takeObjects(client: ClientConnection): void {
+    const { objects } = this;
+    const { transaction } = client;
+    const { heldBytes } = transaction;
+    const bytes = objects.bytesOf(client);
+    const mayStay = 2 * heldBytes >= bytes && transaction.giveUp();
+    objects.set(client, mayStay ? Math.max(0, bytes - heldBytes) : 0);
+    this.warn(
+      mayStay ? 'Failed the transaction of' : 'Disconnected',
+      client,
+      'held the most',
+      'heap',
+    );
+    // A gateway would restore the objects on a new link.
+    if (!mayStay) client.expel();
   }
 
   protected checked(): boolean {

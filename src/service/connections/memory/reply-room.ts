@@ -1,6 +1,6 @@
 import { present } from '../../../base/assert.ts';
 import { Queue } from '../../../base/queue.ts';
-import type { Reply } from '../../../base/replies/reply.ts';
+import { NULL, type Reply } from '../../../base/replies/reply.ts';
 import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../../base/shares.ts';
 import { roughReplyBytes } from '../../../kv/commands/reply-size.ts';
 import type { Holder, Ledger } from '../../../ledger/ledger.ts';
@@ -19,7 +19,7 @@ import type { Request } from '../../requests/request.ts';
  * holds too, because all its unanswered commands are such reads, and no further one starts meanwhile.
  *
  * A long reply waits for memory, and so does the read after it in its pipeline. The ledger decides when
- * there is room.
+ * there is room. The reads of a client that is gone never run.
  */
 
 /** A pipeline of ordinary replies stays below this multiple of `clientPauseOutputBytes`. */
@@ -31,6 +31,7 @@ interface Connection extends Holder {
   readonly output: { exceeds(bytes: number): boolean };
   readonly requester: { hasPostponed: boolean };
   readonly socket: {
+    readonly isOrphaned: boolean;
     readonly isStalled: boolean;
     readonly isOutputFull: boolean;
     readonly source: unknown;
@@ -49,7 +50,9 @@ interface Backlog {
 /** Keeps the postponed reads of all clients, and runs them. */
 export class ReplyRoom {
   private readonly node: Node;
-  private readonly ledger: Pick<Ledger<Connection>, 'began' | 'isScarce' | 'mayBegin'>;
+  private readonly ledger: Pick<Ledger<Connection>, 'began' | 'isScarce' | 'mayBegin'> & {
+    computed(bytes: number): void;
+  };
   private readonly backlogs = new Map<Connection, Backlog>();
   /** The backlogs that await a turn of the node. */
   private readonly ready = new Set<Backlog>();
@@ -81,7 +84,7 @@ export class ReplyRoom {
    *  entries. */
   isShortFor({ output, socket }: Connection): boolean {
     const behindBytes = BEHIND_FACTOR * this.node.limits.clientPauseOutputBytes;
-    const isClientBehind = output.exceeds(behindBytes) || socket.isStalled;
+    const isClientBehind = output.exceeds(behindBytes) || socket.isStalled || socket.isOrphaned;
     if (isClientBehind || this.writtenBytes > REPLY_BYTES_PER_TURN) return true;
     return this.waiting.size > 0 || this.ledger.isScarce;
   }
@@ -89,6 +92,7 @@ export class ReplyRoom {
   wroteLong(connection: Connection, bytes: number): void {
     this.writtenBytes += bytes;
     this.ledger.began(connection, connection.socket.source);
+    this.ledger.computed(bytes);
   }
 
   private readonly fits = ({ connection, longBytes }: Backlog): boolean =>
@@ -166,6 +170,10 @@ export class ReplyRoom {
       return (hasTurn || this.waiting.size === 0) && this.fits(backlog) ? null : 'memory';
     };
     while (backlog.requests.length > 0) {
+      if (backlog.connection.socket.isOrphaned) {
+        this.take(backlog).answer(NULL);
+        continue;
+      }
       const request = backlog.requests.at(0);
       let reply: Reply | null = null;
       if (!reads.mustFollowToLog(request)) {
@@ -178,6 +186,11 @@ export class ReplyRoom {
           awaits = obstacle();
         }
         if (awaits !== null) {
+          if (reply !== null) {
+            // So that a collection can free it.
+            reply = null;
+            this.ledger.computed(backlog.longBytes);
+          }
           this.await(backlog, awaits);
           return;
         }

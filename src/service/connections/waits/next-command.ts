@@ -16,7 +16,8 @@ export type MustWait = (nowMs: number) => boolean;
 /** A connection, as the reasons for waiting see it. */
 export interface WaitingClient extends RequestingClient {
   readonly requester: Requester & { readonly owesReplies: boolean };
-  readonly socket: Socket & { readonly isClosed: boolean; readonly mayBeReset: boolean };
+  readonly socket: Socket &
+    RequestingClient['socket'] & { readonly isClosed: boolean; readonly mayBeReset: boolean };
 }
 
 export interface WaitingNode extends Services<'peerAuth' | 'router'> {
