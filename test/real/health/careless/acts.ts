@@ -1,10 +1,11 @@
+import { defaultLimits } from '../../../../src/base/limits.ts';
 import type { Prng } from '../../../../src/base/prng.ts';
 import { replicatedCommands } from '../../../../src/kv/commands/definitions.ts';
 import { TYPES } from '../../../kv/generated/data.ts';
 import { drawRequest, inScript } from '../../../kv/generated/requests.ts';
 import { pick } from '../../../kv/generated/syntax.ts';
 import type { Words } from '../limited-node.ts';
-import { BACKLOG, BACKLOG_ENTRIES, GROUPS, LONG_LIST, LONG_VALUE, times } from './data.ts';
+import { BACKLOG, BACKLOG_ENTRIES, GROUPS, JOBS, LONG_LIST, LONG_VALUE, times } from './data.ts';
 
 /** What a careless program does. Its connections stay open afterwards, until the round ends. */
 export interface Act {
@@ -56,10 +57,39 @@ const LONG_READS: readonly Words[] = [
   ['SRANDMEMBER', 'set:fat', '-3000'],
 ];
 
+const names = (count: number): string[] => times(count, (at) => `n${at}`);
+
+/** Commands with as many words or bytes as the limits permit, and with fewer, which more nodes take. */
+function* longest(share: number): Iterable<Words> {
+  const keys = names(share * defaultLimits.commandKeysMax - 10);
+  const members = names(share * defaultLimits.argumentsMax - 10);
+  const value = 'v'.repeat(share * defaultLimits.valueBytesMax - 1000);
+  yield ['MGET', ...keys];
+  yield ['MSET', 'upload', value, 'upload', value, 'upload', value];
+  yield ['SREM', 'set:fat', ...members];
+  yield ['EVAL', 'return #ARGV', '0', ...members];
+  yield* inMulti(repeated(members.length / 4, () => ['GET', 'a']));
+  yield* inMulti(repeated(3, () => ['SET', 'upload', value]));
+  yield ['WATCH', ...keys];
+  yield ['UNWATCH'];
+  yield ['BLPOP', ...keys, '0.01'];
+  yield ['SUBSCRIBE', ...members];
+  yield ['UNSUBSCRIBE'];
+}
+
 export const ACTS: Readonly<Record<string, Act>> = {
   'endless-scripts': {
     connections: ENDLESS_SCRIPTS.length,
     requests: (connection) => [['EVAL', ENDLESS_SCRIPTS[connection]!, '0']],
+  },
+  'new-scripts': {
+    connections: 4,
+    requests: (connection) =>
+      repeated(500, (at) => [
+        'EVAL',
+        `return {${times(150, (item) => `{'${connection}:${at}:${item}'}`)}}`,
+        '0',
+      ]),
   },
   'forgotten-unwatch': {
     connections: 20,
@@ -84,6 +114,14 @@ export const ACTS: Readonly<Record<string, Act>> = {
     connections: 200,
     requests: () => [['SET', 'upload', MEGABYTE]],
   },
+  'longest-requests': {
+    connections: 1,
+    requests: () => [1, 1 / 2, 1 / 4, 1 / 8].values().flatMap(longest),
+  },
+  'wrong-passwords': {
+    connections: 1,
+    requests: () => repeated(3, (at) => ['AUTH', 'app', `outdated${at}`]),
+  },
   'deaf-readers': {
     connections: 100,
     isDeaf: true,
@@ -103,6 +141,14 @@ export const ACTS: Readonly<Record<string, Act>> = {
       repeated(BACKLOG_ENTRIES / 2000, () => [
         ...['XREADGROUP', 'GROUP', `group${connection}`, 'worker'],
         ...['COUNT', '2000', 'STREAMS', BACKLOG, '>'],
+      ]),
+  },
+  'leaking-workers': {
+    connections: 10,
+    requests: (connection) =>
+      repeated(JOBS / 10, (at) => [
+        ...['EVAL', "redis.call('LPOP', KEYS[1]) redis.call('SET', KEYS[2], ('x'):rep(3500))"],
+        ...['2', 'jobs', `result:${connection}:${at}`],
       ]),
   },
   'huge-replies': {

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { bytesOf } from '../../../../src/base/bytes/bytes.ts';
 import type { Prng } from '../../../../src/base/prng.ts';
+import { TOO_MANY_CLIENTS } from '../../../../src/protocol/errors.ts';
 import { encodeRequest } from '../../../../src/protocol/resp/request-writer.ts';
 import { readReplies } from '../../../protocol/raw-replies.ts';
 import type { Endpoint } from '../../endpoint.ts';
@@ -18,7 +19,13 @@ export class CarelessProgram {
 
   /** Returns when all connections have logged in, and begun to send. */
   async start(act: Act, endpoint: Endpoint, random: Prng): Promise<void> {
-    while (this.sockets.length < act.connections) this.sockets.push(await endpoint.dial());
+    for (let at = 0; at < act.connections; at++) {
+      const socket = await endpoint.dial().catch((error: Error) => {
+        if (!error.message.includes(TOO_MANY_CLIENTS)) throw error;
+        this.count('refused');
+      });
+      if (socket !== undefined) this.sockets.push(socket);
+    }
     for (const [at, socket] of this.sockets.entries()) {
       socket.on('error', () => {}).on('close', () => this.count('closed'));
       if (act.isDeaf) socket.pause();

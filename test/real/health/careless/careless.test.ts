@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { Prng } from '../../../../src/base/prng.ts';
 import { setting } from '../../../amount.ts';
 import { pick } from '../../../kv/generated/syntax.ts';
-import { seeds } from '../../../seeds.ts';
+import { firstSeed, seeds } from '../../../seeds.ts';
 import { sleep, until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
 import type { Endpoint } from '../../endpoint.ts';
@@ -28,15 +28,29 @@ import { PoliteProgram } from './polite-program.ts';
  */
 
 const CHOSEN = process.env['DKVS_CARELESS_ACTS']?.split(',');
-const ACTS_PER_ROUND = CHOSEN === undefined ? 3 : 1;
 /** A round ends when its programs have been idle for this long, although the cluster has answered. */
 const IDLE_MS = 2000;
+/** How much of each node's log a failed round shows. */
+const LOG_CHARS = 3000;
 /** An empty node keeps a few pages, and its users. */
 const EMPTY_DATA_BYTES = 2 * MIB;
 
-for (const seed of seeds(3)) {
+/** How the acts meet a cluster. */
+interface Trial {
+  readonly seed: number;
+  readonly mebibytes: number;
+  readonly actsPerRound: number;
+}
+
+const TRIALS: readonly Trial[] = [
+  ...seeds(3).map((seed) => ({ seed, mebibytes: 512, actsPerRound: 3 })),
+  // A full node of this size has no memory for several acts at once (docs/reference/limits.md).
+  { seed: firstSeed + 2, mebibytes: 256, actsPerRound: 1 },
+];
+
+for (const { seed, mebibytes, actsPerRound } of TRIALS) {
   const runtime = RUNTIMES[seed % RUNTIMES.length]!;
-  const limitBytes = setting('DKVS_MEMORY_MIB', seed % 2 === 0 ? 256 : 512) * MIB;
+  const limitBytes = setting('DKVS_MEMORY_MIB', mebibytes) * MIB;
   test(`full nodes of ${limitBytes / MIB} MiB survive the careless programs of seed ${seed}, on "${runtime.name}"`, {
     skip: runtime.skip,
   }, async (t) => {
@@ -60,8 +74,7 @@ for (const seed of seeds(3)) {
       if (random.chance(0.5)) await ballast.remove(budgetOf(limitBytes) / 50);
       const programs = new Map<string, CarelessProgram>();
       try {
-        while (programs.size < ACTS_PER_ROUND && names.length > 0) {
-          const [name] = names.splice(CHOSEN ? 0 : random.below(names.length), 1) as [string];
+        for (const name of takeRound(names, CHOSEN ? 1 : actsPerRound, random)) {
           const [entrance, endpoint] = pick(random, [entrances[0]!, pick(random, entrances)]);
           const program = new CarelessProgram();
           programs.set(`${name} at ${entrance}`, program);
@@ -69,6 +82,9 @@ for (const seed of seeds(3)) {
         }
         await untilIdle([...programs.values()], polite);
         for (const [name, { sentBytes }] of programs) assert.ok(sentBytes > 0, name);
+      } catch (error) {
+        for (const name of cluster.names) t.diagnostic(cluster.log(name).slice(-LOG_CHARS));
+        throw error;
       } finally {
         for (const [name, { summary }] of programs) t.diagnostic(`${name}: ${summary}`);
         for (const program of programs.values()) program.close();
@@ -94,6 +110,15 @@ for (const seed of seeds(3)) {
     await cluster.client.command(['FLUSHALL']);
     for (const name of cluster.names) await untilEmpty(cluster, name, limitBytes);
   });
+}
+
+/** Removes the acts of one round. All programs have the same host, and a full node may refuse a host that
+ *  has hundreds of connections. So those with few connections come first. */
+function takeRound(names: string[], count: number, random: Prng): string[] {
+  const taken: string[] = [];
+  while (taken.length < count && names.length > 0)
+    taken.push(...names.splice(CHOSEN ? 0 : random.below(names.length), 1));
+  return taken.sort((a, b) => ACTS[a]!.connections - ACTS[b]!.connections);
 }
 
 /** Three nodes whose limit the kernel enforces, if this process may create cgroups. */
@@ -141,7 +166,7 @@ async function untilIdle(
       const { passes } = program;
       await until(
         () => program.hasEnded || program.passes > passes + 1,
-        () => 'the replies of a polite program',
+        () => `the reply to ${program.sent}`,
       );
     }
     await sleep(IDLE_MS);

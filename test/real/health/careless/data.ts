@@ -10,6 +10,7 @@ export const LONG_LIST = 'list:fat';
 export const BACKLOG = 'backlog';
 export const BACKLOG_ENTRIES = 50_000;
 export const GROUPS = 30;
+export const JOBS = 15_000;
 
 const FAT_ELEMENTS = 200;
 const BALLAST = 'v'.repeat(100_000);
@@ -31,6 +32,7 @@ export function* setupRequests(): Iterable<Words> {
       ['APPEND', 'string:fat', fat],
     ]);
   }
+  yield ['RPUSH', 'jobs', ...times(JOBS, () => 'job')];
   yield ['SET', LONG_VALUE, 'v'.repeat(4_000_000)];
   for (let added = 0; added < BACKLOG_ENTRIES; added += 500)
     yield inTransaction(times(500, () => ['XADD', BACKLOG, '*', 'job', '1']));

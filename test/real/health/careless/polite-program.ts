@@ -23,8 +23,8 @@ function stepsOf(name: string, pass: number): readonly Step[] {
     [['MULTI'], OK],
     [['STRLEN', name], /^\+QUEUED/],
     [['EXEC'], new RegExp(`^\\*1\r\n:${VALUE_BYTES}\r\n$`)],
-    [['LMOVE', `${name}:jobs`, `${name}:active`, 'LEFT', 'RIGHT'], /^\$3\r\njob/],
-    [['LMOVE', `${name}:active`, `${name}:jobs`, 'LEFT', 'RIGHT'], /^\$3\r\njob/],
+    [['LMOVE', `${name}:ready`, `${name}:taken`, 'LEFT', 'RIGHT'], /^\$3\r\njob/],
+    [['LMOVE', `${name}:taken`, `${name}:ready`, 'LEFT', 'RIGHT'], /^\$3\r\njob/],
     [['SET', `${name}:lock`, 'mine', 'PX', '600000', 'LEASE'], OK],
     [['PUBLISH', name, 'hello'], /^:0/],
     [['SET', `${name}:new`, value], /^(\+OK|-OOM )/],
@@ -37,6 +37,8 @@ export class PoliteProgram {
   passes = 0;
   /** Its longest wait for a reply. */
   longestMs = 0;
+  /** The request that it has sent last. */
+  sent = '';
   readonly faults: Set<string> = new Set();
   private readonly name: string;
   private isRunning = true;
@@ -57,7 +59,7 @@ export class PoliteProgram {
     const { name } = this;
     await link.ask([
       ['SET', name, '0'.repeat(VALUE_BYTES)],
-      ['RPUSH', `${name}:jobs`, 'job'],
+      ['RPUSH', `${name}:ready`, 'job'],
     ]);
     const closed = new Promise<void>((resolve) =>
       socket.on('error', () => {}).on('close', resolve),
@@ -78,12 +80,10 @@ export class PoliteProgram {
     for (; this.isRunning; this.passes++) {
       for (const [request, right] of stepsOf(this.name, this.passes)) {
         const sentMs = performance.now();
+        this.sent = `${this.name}: ${request.slice(0, 2).join(' ')}`;
         const reply = await link.askText(request);
         this.longestMs = Math.max(this.longestMs, performance.now() - sentMs);
-        if (!right.test(reply))
-          this.faults.add(
-            `${this.name}: ${request.slice(0, 2).join(' ')} got ${reply.slice(0, 60).trim()}`,
-          );
+        if (!right.test(reply)) this.faults.add(`${this.sent} got ${reply.slice(0, 60).trim()}`);
       }
       await sleep(PAUSE_MS);
     }
