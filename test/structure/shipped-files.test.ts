@@ -78,3 +78,7 @@ test('git ignores the secrets, and every example that it takes is listed', {
     'list each example in package.json and .dockerignore',
   );
 });
+
+test('package.json has the script prepare, which an interrupted npm pack leaves renamed', () => {
+  assert.ok('prepare' in JSON.parse(page('package.json').text).scripts, 'run npm pack again');
+});
