@@ -99,6 +99,7 @@ for (const { seed, mebibytes, actsPerRound } of TRIALS) {
       for (const program of polite) program.faults.clear();
       if (Math.max(...peaks) >= limitBytes) found.push(`the nodes have used ${peaksText}`);
       faults.push(...found.map((fault) => `${during}: ${fault}`));
+      await untilReleased(cluster, leader);
     }
 
     await Promise.all(polite.map((program) => program.stop()));
@@ -171,6 +172,12 @@ async function untilIdle(
     }
     await sleep(IDLE_MS);
   }
+}
+
+/** The commands of closed programs still run. Waits until they have released their memory. */
+async function untilReleased(cluster: Cluster, leader: string): Promise<void> {
+  const isReleased = async () => (await statusOf(cluster, leader)).memory!.clientsUsedBytes === 0;
+  await until(isReleased, () => `an empty account of clients on ${leader}`);
 }
 
 /** Waits until the accounts are back at zero, and the data has its whole budget again. */
