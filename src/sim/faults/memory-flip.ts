@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';
@@ -46,6 +46,7 @@ export function flipBit(
 export function readValue(machine: StateView, key: string): string {
   const record = encodeCommand({ kind: 'get', key: bytesOf(key) });
   const reply = machine.read(record, machine.clockMs, false);
+  if (reply?.kind === 'blob') return byteString(reply.bytes);
   return reply?.kind === 'bulk' ? reply.bytes : '';
 }
 
