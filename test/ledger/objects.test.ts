@@ -103,7 +103,7 @@ for (const place of ['leader', 'gateway']) {
       served(one);
     });
 
-    it('a burst of blocking pops with many keys is refused, and disconnects nobody', () => {
+    it('a burst of blocking pops with many keys is refused, and no client is closed', () => {
       const { world, programs, served } = start();
       const workers = programs(8);
       for (const one of workers) {
