@@ -32,6 +32,8 @@ export interface Context {
   /** An idle client needs one of these permits before it moves to a new link. */
   readonly idleMoves: Semaphore;
   readonly counts: Counts;
+  /** When a failure last held up a command of any client. */
+  failedAtMs: number;
   /** Only `Gateway` changes it. */
   phase: Phase;
 }

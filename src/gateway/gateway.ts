@@ -99,6 +99,7 @@ export class Gateway {
       reports: new Reports(options.clock),
       openings: new Semaphore(OPENING_LINKS_MAX),
       idleMoves: new Semaphore(IDLE_MOVES_MAX),
+      failedAtMs: Number.NEGATIVE_INFINITY,
       counts: {
         batches: 0,
         waitingCommands: 0,

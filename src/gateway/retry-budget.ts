@@ -29,8 +29,10 @@ export type Outcome =
   | 'progress'
   /** Nothing has failed, and the next attempt does something else, as after a link was opened. */
   | 'prepared'
-  /** Other clients come first. They wake the connection when they are done. */
+  /** Other clients come first. They wake the connection when they are done. That is no failure. */
   | 'queued'
+  /** The same, while the commands of some clients fail. */
+  | 'heldUp'
   /** The cluster has no room for the reply yet. That is no failure. */
   | 'crowded'
   /** The cluster has no destination. */
@@ -108,10 +110,10 @@ export class RetryBudget {
       this.failures = 0;
       return 0;
     }
-    if (outcome === 'crowded') this.stalledAtMs = NEVER;
+    if (outcome === 'crowded' || outcome === 'queued') this.stalledAtMs = NEVER;
     // The cluster measures the time without a leader, for all clients together.
     else if (outcome !== 'leaderless') this.stalledAtMs = Math.min(this.stalledAtMs, nowMs);
-    if (outcome === 'leaderless' || outcome === 'queued') return 0;
+    if (outcome === 'leaderless' || outcome === 'queued' || outcome === 'heldUp') return 0;
     return Math.min(RETRY_PAUSE_MS * ++this.failures, RETRY_PAUSE_MAX_MS);
   }
 }

@@ -128,10 +128,12 @@ export class StateMachine extends StateView {
     return this.state.databases.all.some((keyspace) => keyspace.closeGaps(workMax));
   }
 
-  /** Gives up the buffers that are only kept for reuse, and the compiled scripts if they take more than
-   *  this. */
-  dropSpares(scriptBytesMax: number): void {
-    this.context.scriptEngine.shrink(scriptBytesMax);
+  limitCompiledScripts(bytesMax: number): void {
+    this.context.scriptEngine.limitCompiled(bytesMax);
+  }
+
+  /** Gives up the buffers that are only kept for reuse. */
+  dropSpares(): void {
     for (const keyspace of this.state.databases.all) keyspace.dropSpares();
     this.state.parts.history.spares.clear();
     dropPassingBytes();

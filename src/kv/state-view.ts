@@ -111,9 +111,15 @@ export abstract class StateView {
     return this.state.dataBytes;
   }
 
-  /** About how much memory the data takes, or would after a restart. */
+  /** About how much memory the data and the scripts' sources take, or would after a restart. */
   get memoryBytes(): number {
-    return this.state.databases.memoryBytes;
+    return this.state.databases.memoryBytes + this.state.parts.scripts.bytes;
+  }
+
+  /** The replies that sessions keep until their clients acknowledge them. */
+  get storedReplyBytes(): number {
+    const { bytes, longBytes } = this.state.parts.sessions;
+    return bytes + longBytes;
   }
 
   /** The memory between the keys, which compaction can free. */
@@ -129,9 +135,9 @@ export abstract class StateView {
   /** About how long a snapshot of this state is. */
   get snapshotBytes(): number {
     const { dataBytes, storedSize } = this.state.databases;
-    const { history, scripts, sessions } = this.state.parts;
+    const { history, scripts } = this.state.parts;
     const items = dataBytes - storedSize * (KEY_OVERHEAD_BYTES - ITEM_HEAD_BYTES);
-    return items + history.bytes + scripts.bytes + sessions.bytes + sessions.longBytes;
+    return items + history.bytes + scripts.bytes + this.storedReplyBytes;
   }
 
   /** The replies that the sessions of gateways store. */

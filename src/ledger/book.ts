@@ -46,6 +46,13 @@ export class Book<Client> {
     }
   }
 
+  /** What the clients of one kind hold together. */
+  sum(counts: (client: Client) => boolean): number {
+    let bytes = 0;
+    for (const [client, entry] of this.entries) if (counts(client)) bytes += entry.bytes;
+    return bytes;
+  }
+
   /** The client that holds the most; null if none holds anything. */
   get greediest(): Client | null {
     return this.first(({ bytes }) => bytes);

@@ -4,6 +4,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
+import { SlowCommands, slowKey } from '../replica/slow-commands.ts';
 import { GatewayWorld, Program } from './gateway-world.ts';
 
 // Values and the limits on memory are a sixteenth of the real ones.
@@ -185,6 +186,17 @@ it('clients that read slowly keep no other long reply waiting', { skip: slow }, 
   // The last of them waits for a second too, and is first in line.
   assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 2100);
   assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 50);
+});
+
+it('uploads wait at their gateway for as long as the cluster is busy', { skip: slow }, () => {
+  const world = start();
+  new SlowCommands(world);
+  const uploaders = Array.from({ length: 50 }, () => world.program('PING'));
+  const careless = world.client(world.leader!);
+  for (let i = 0; i < 60; i++) careless.send('KEYS', slowKey(1500, i));
+  world.run(100);
+  for (const uploader of uploaders) uploader.pipeline(`SET upload ${VALUE}`);
+  for (const uploader of uploaders) assert.equal(uploader.take(1, 200_000), '+OK');
 });
 
 it("a link's long reply doesn't delay its commands with short ones", { skip: slow }, () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { SESSIONS_MAX } from '../../src/gateway/constants.ts';
 import { slow } from '../amount.ts';
 import { SlowCommands, slowKey } from '../replica/slow-commands.ts';
 import { GatewayWorld } from './gateway-world.ts';
@@ -72,6 +73,19 @@ describe('L25: through a gateway, a backlog of slow commands is only a delay', {
       for (const worker of workers) assert.equal(worker.take(1, PATIENCE_MS), expected);
       assert.deepEqual([world.gateway.stats.moves, world.gateway.stats.refusals], [1, 0]);
     });
+
+  it('also for writers that wait at their gateway for its sessions', () => {
+    const world = new GatewayWorld();
+    new SlowCommands(world);
+    const workers = Array.from({ length: SESSIONS_MAX + 200 }, () => world.program('PING'));
+    for (const [i, worker] of workers.entries()) worker.pipeline(`INCR ${slowKey(100, i)}`);
+    // Further input makes a waiting client try again.
+    for (let seconds = 0; seconds < 12; seconds++) {
+      world.run(1000);
+      workers.at(-1)!.pipeline('PING');
+    }
+    for (const worker of workers) assert.equal(worker.take(1, PATIENCE_MS), ':1');
+  });
 
   it('also for new writers, if it lasts for minutes', () => {
     const world = new GatewayWorld();

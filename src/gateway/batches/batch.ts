@@ -146,7 +146,8 @@ export class Batch implements Work, Sender, CurrentBatch {
     // The end of an outage closes the links to other nodes, which may be why the attempt has failed.
     const hasOutageEnded = wasRefusing && !tracker.isRefusing;
     const mayRefuse = retries.hasRunOut && !steps.areInDoubt && !hasOutageEnded;
-    return mayRefuse && outcome !== 'prepared' ? this.refuse(this.clusterDown()) : outcome;
+    const hasFailed = outcome !== 'prepared' && outcome !== 'queued';
+    return mayRefuse && hasFailed ? this.refuse(this.clusterDown()) : outcome;
   }
 
   get isOnlyReading(): boolean {
@@ -167,6 +168,12 @@ export class Batch implements Work, Sender, CurrentBatch {
   private get awaitsReader(): boolean {
     const { connection } = this;
     return connection.isOutputFull && this.isOnlyReading && !connection.mustEnd;
+  }
+
+  /** Whether the clients that come first may be late because of a failure, and not because of load. */
+  private get isTroubleAhead(): boolean {
+    const { clock, failedAtMs, tracker } = this.connection.context;
+    return tracker.isRefusing || clock.now() < failedAtMs + SHORT_OUTAGE_MS;
   }
 
   private get isMeasuring(): boolean {
@@ -212,7 +219,7 @@ export class Batch implements Work, Sender, CurrentBatch {
         while (this.awaitsReader) yield;
         return 'progress';
       case 'awaitTurn':
-        return 'queued';
+        return this.isTroubleAhead ? 'heldUp' : 'queued';
       case 'openSession':
         return (yield* this.openSession()) ? 'prepared' : 'failed';
       case 'cancel':

@@ -23,7 +23,7 @@ export function* retry(connection: Connection, work: Work): Task {
     if (outcome === 'prepared') continue;
     const resumeAtMs = clock.now() + retries.endAttempt(outcome);
     if (outcome === 'progress') continue;
-    if (outcome === 'queued') {
+    if (outcome === 'queued' || outcome === 'heldUp') {
       yield;
       continue;
     }

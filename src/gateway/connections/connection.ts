@@ -350,6 +350,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
 
   noteFailure(): void {
     this.failedAtMs = this.context.clock.now();
+    this.context.failedAtMs = this.failedAtMs;
   }
 
   get hasJustFailed(): boolean {
@@ -430,7 +431,10 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     const { context, input, link, subscriptions, takesReplies } = this;
     const { limits } = context.tracker;
     const unsentBytes = this.state === 'closed' ? 0 : this.output.bufferedBytes;
-    const inBytes = input.heldBytes + this.setup.heldBytes + (link?.unsentBytes ?? 0);
+    const inputBytes = input.heldBytes;
+    // A request is copied each time it is sent. That can't wait for room, so it counts from the start.
+    const longBytes = Math.min(inputBytes - SMALL_BYTES, limits.entryBytesMax);
+    const inBytes = inputBytes + this.setup.heldBytes + Math.max(link?.unsentBytes ?? 0, longBytes);
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
     const heldBytes = inBytes + outBytes + (subscriptions?.heldBytes ?? 0);
     // A slow subscriber's messages wait here, and not in the memory of the leader.

@@ -1,7 +1,7 @@
 import type { Limits } from '../../base/limits.ts';
 import { type Holder, Ledger } from '../../ledger/ledger.ts';
 import { Line } from '../../ledger/line.ts';
-import { ENTERED_BYTES_MIN, TRANSFER_BYTES } from '../../ledger/rules.ts';
+import { ENTERED_BYTES_MIN, TRANSFER_BYTES, UPLOADS_SHARE } from '../../ledger/rules.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { SharedMessages } from '../../protocol/fanout/shared-messages.ts';
 import type { Waiter } from '../tasks.ts';
@@ -28,6 +28,8 @@ export class GatewayLedger extends Ledger<BufferUser> {
   readonly limits: Limits;
   private readonly line = new Line<BufferUser>();
   private readonly favoured = new Map<BufferUser, { trafficBytes: number; slowChecks: number }>();
+  /** Whether the cluster's next answers will free memory, so that no upload has to begin without room. */
+  private expectsRoom = false;
 
   constructor(clock: Clock, limits: Limits) {
     super(clock);
@@ -54,7 +56,7 @@ export class GatewayLedger extends Ledger<BufferUser> {
     }
     const needsFavour = bytes > TRANSFER_BYTES && this.isScarce;
     if (needsFavour && !mustRead) {
-      if (!favoured.has(user)) line.join(user, null);
+      if (!favoured.has(user)) line.join(user, user.awaitsCluster);
     } else if (favoured.size + line.size > 0) this.release(user);
     if (line.size > 0) this.favourNext();
     if (!needsFavour || this.first === user) return true;
@@ -88,6 +90,8 @@ export class GatewayLedger extends Ledger<BufferUser> {
         this.release(user);
       user.wake();
     }
+    const awaitedBytes = this.isScarce ? this.buffers.sum((user) => user.awaitsCluster) : 0;
+    this.expectsRoom = awaitedBytes > UPLOADS_SHARE * this.bytesMax;
     this.favourNext();
     return this.line.size > 0;
   }
@@ -95,8 +99,8 @@ export class GatewayLedger extends Ledger<BufferUser> {
   private favourNext(): void {
     const { favoured, line } = this;
     // A request is held twice while it is sent on.
-    const hasRoom = () =>
-      favoured.size === 0
+    const hasRoom = ({ awaitsCluster }: BufferUser) =>
+      favoured.size === 0 && (awaitsCluster || !this.expectsRoom)
         ? this.mayBegin(null, 0)
         : this.fits(2 * (favoured.size + 1) * this.turnBytes);
     for (let user = line.take(hasRoom); user !== null; user = line.take(hasRoom)) {

@@ -26,10 +26,11 @@ export class CompiledScripts {
     return this.bySource.get(source);
   }
 
-  add(source: string, compiled: Compiled): void {
+  /** @param bytesMax a lower limit on the heap */
+  add(source: string, compiled: Compiled, bytesMax: number = HEAP_BYTES_MAX): void {
     const bytes = compiled.script.heapBytes + source.length * SOURCE_BYTE_BYTES;
     this.heapBytes += bytes;
-    if (this.bySource.size >= COUNT_MAX || this.heapBytes > HEAP_BYTES_MAX) {
+    if (this.bySource.size >= COUNT_MAX || this.heapBytes > Math.min(bytesMax, HEAP_BYTES_MAX)) {
       this.hasOverflowed = true;
       this.bySource.clear();
       this.heapBytes = bytes;

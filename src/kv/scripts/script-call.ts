@@ -18,6 +18,6 @@ export interface ScriptEngine {
   check(source: string): Reply | string;
   /** Runs a script that `check` accepts. */
   run(source: string, call: ScriptCall): Reply;
-  /** Forgets the compiled scripts if they take more memory than this. No result depends on it. */
-  shrink(bytesMax: number): void;
+  /** Limits the memory of the compiled scripts that are kept. No result depends on it. */
+  limitCompiled(bytesMax: number): void;
 }

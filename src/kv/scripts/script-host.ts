@@ -91,6 +91,7 @@ class ScriptHost implements ScriptEngine {
   /** The step limit with which the current script runner was created. */
   private stepsMax = 0;
   private compiled = new CompiledScripts();
+  private compiledBytesMax = Number.POSITIVE_INFINITY;
   private readonly sources = new RecentSources();
   private limits: CommandLimits | null = null;
   private isReadOnly = false;
@@ -190,7 +191,8 @@ class ScriptHost implements ScriptEngine {
     return mix(entry.index % 2 ** 32, entry.runs++);
   }
 
-  shrink(bytesMax: number): void {
+  limitCompiled(bytesMax: number): void {
+    this.compiledBytesMax = bytesMax;
     if (this.compiled.heapBytes > bytesMax) this.compiled = new CompiledScripts();
   }
 
@@ -227,7 +229,7 @@ class ScriptHost implements ScriptEngine {
       return isTooLong ? limitError('sourceBytesMax', refusal.text) : refusal;
     }
     const compiled = { sha: sha1Hex(bytesOf(source)), script, flags: shebang.flags };
-    this.compiled.add(source, compiled);
+    this.compiled.add(source, compiled, this.compiledBytesMax);
     return compiled;
   }
 

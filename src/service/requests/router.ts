@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
+import { MARGIN_STEP_BYTES } from '../../kv/memory-margin.ts';
 import { SKIPPED } from '../../kv/skipped-reads.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
@@ -194,9 +195,11 @@ export class Router {
     return this.usesShare(1);
   }
 
-  /** Whether the rest of the budget is kept for clients that have no request pending. */
+  /** Whether the rest of the budget is kept for clients that have no request pending. A request counts
+   *  with what it may add to full data, because its entry keeps the limit that it was appended with. */
   get isCrowded(): boolean {
-    return this.usesShare(0.5) || this.pendingBytes > this.memory.clientsBytesMax / 4;
+    const bytes = this.pendingBytes + this.pendingRequests * MARGIN_STEP_BYTES;
+    return this.usesShare(0.5) || bytes > this.memory.clientsBytesMax / 4;
   }
 
   private usesShare(share: number): boolean {

@@ -15,6 +15,7 @@ class Process {
   dataBytes = 0;
   memoryBytes = 0;
   gapBytes = 0;
+  storedReplyBytes = 0;
   resident = 48;
   /** The part of `resident` that the allocator can return. */
   holes = 0;
@@ -45,6 +46,8 @@ class Process {
     this,
     this.nowMs,
   );
+
+  limitCompiledScripts(): void {}
 
   dropSpares(): void {
     this.drops++;

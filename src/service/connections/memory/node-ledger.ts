@@ -87,10 +87,15 @@ export class NodeLedger extends Ledger<ClientConnection> {
   }
 
   override get roomBytes(): number {
-    const { clientsBytesMax, headroomBytes } = this.memory;
+    return this.roomWith(this.memory.headroomBytes);
+  }
+
+  /** The part of `bytesMax` that the clients have if the process grows by this much. */
+  private roomWith(growthBytes: number): number {
+    const { clientsBytesMax } = this.memory;
     const possibleBytes = Math.min(
       clientsBytesMax - this.objectBytes,
-      this.usedBytes + headroomBytes,
+      this.usedBytes + growthBytes,
     );
     const leastBytes = Math.min(this.limits.entryBytesMax, clientsBytesMax / 8);
     return Math.min(this.bytesMax, Math.max(leastBytes, possibleBytes));
@@ -189,12 +194,13 @@ export class NodeLedger extends Ledger<ClientConnection> {
    *  lack of headroom close only stuck clients, because the others have been admitted. */
   protected override get isExceeded(): boolean {
     const { buffers, limits, messages, usedBytes } = this;
-    if (usedBytes <= (buffers.stuckBytes > 0 ? this.roomBytes : this.bytesMax)) return false;
+    // A slow reader may seem stuck, so it stays for as long as the process is safe.
+    const safeBytes = buffers.stuckBytes > 0 ? this.roomWith(this.memory.safeBytes) : this.bytesMax;
+    if (usedBytes <= safeBytes) return false;
     const singleBytesMax = Math.max(limits.clientOutputBytesMax, limits.clientStrangersBytesMax);
     const messageBytes = Math.min(messages.bytes, limits.entryBytesMax);
     const mostBytes = Math.max(buffers.bytesOf(buffers.greediest!), messageBytes);
-    const excessBytes =
-      usedBytes - (buffers.stuckBytes >= mostBytes ? this.roomBytes : this.bytesMax);
+    const excessBytes = usedBytes - (buffers.stuckBytes >= mostBytes ? safeBytes : this.bytesMax);
     return usedBytes > limits.clientsBytesMax || excessBytes > Math.min(singleBytesMax, mostBytes);
   }
 

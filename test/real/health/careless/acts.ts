@@ -114,6 +114,10 @@ export const ACTS: Readonly<Record<string, Act>> = {
     connections: 200,
     requests: () => [['SET', 'upload', MEGABYTE]],
   },
+  'deep-pipelines': {
+    connections: 100,
+    requests: (connection) => repeated(2000, () => ['GET', `missing:${connection}`]),
+  },
   'longest-requests': {
     connections: 1,
     requests: () => [1, 1 / 2, 1 / 4, 1 / 8].values().flatMap(longest),
