@@ -48,6 +48,10 @@ export class Uploads<Client extends Uploader> {
     return this.uploads.size;
   }
 
+  has(client: Client): boolean {
+    return this.uploads.has(client);
+  }
+
   private get bytesMax(): number {
     return UPLOADS_SHARE * this.host.growthBytes();
   }

@@ -47,6 +47,8 @@ export class NodeLedger extends Ledger<ClientConnection> {
   readonly uploads: Uploads<ClientConnection>;
   private readonly objects = new Book<ClientConnection>();
   private readonly args = new Book<ClientConnection>();
+  /** The part of `args` that answers will free. The rest belongs to uploads, which mustn't wait for it. */
+  private readonly runningArgs = new Book<ClientConnection>();
   private readonly strangers = new Book<ClientConnection>();
   private readonly limits: Limits;
   private readonly log: Log;
@@ -75,7 +77,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
         ),
       // Without a majority, requests are refused as soon as they are read.
       pendingBytes: () =>
-        clock.now() < node.view.hopefulUntilMs ? node.router.unansweredBytes + this.args.bytes : 0,
+        clock.now() < node.view.hopefulUntilMs ? node.router.unansweredBytes + this.runningArgs.bytes : 0,
       resume: ({ socket }) => node.turns.resumeLater(socket),
     });
   }
@@ -165,6 +167,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
     this.buffers.set(client, charge.buffers);
     this.objects.set(client, charge.objects);
     this.args.set(client, charge.args);
+    this.runningArgs.set(client, this.uploads.has(client) ? 0 : charge.args);
     strangers.set(client, isStranger ? charge.buffers : 0);
     if (charge.buffers + charge.objects > 0) this.checkLater();
     while (strangers.bytes > this.limits.clientStrangersBytesMax) strangers.greediest!.shed();
@@ -186,7 +189,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
 
   left(client: ClientConnection): void {
     this.transactions.leave(client);
-    for (const book of [this.buffers, this.objects, this.args, this.strangers]) book.set(client, 0);
+    for (const book of [this.buffers, this.objects, this.args, this.runningArgs, this.strangers]) book.set(client, 0);
     this.uploads.release(client);
   }
 
