@@ -128,6 +128,11 @@ export class StateMachine extends StateView {
     return this.state.databases.all.some((keyspace) => keyspace.closeGaps(workMax));
   }
 
+  /** See `WorkMemory.onGarbage`. */
+  set onGarbage(listener: (bytes: number) => void) {
+    this.context.work.memory.onGarbage = listener;
+  }
+
   limitCompiledScripts(bytesMax: number): void {
     this.context.scriptEngine.limitCompiled(bytesMax);
   }

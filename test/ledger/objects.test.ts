@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { SimMemory } from '../../src/sim/platform/memory.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
@@ -182,4 +183,25 @@ it('a node without headroom refuses a host that leaks connections, and no other'
   world.run(1000);
   assert.match(open('leaker'), /max number of clients/);
   assert.equal(open('other'), '+PONG');
+});
+
+it("the keys of waiting uploads don't keep them waiting", { skip: slow }, () => {
+  const world = new GatewayWorld({
+    limits: defaultLimits,
+    prepare({ nodes }) {
+      for (const node of nodes)
+        node.memory = Object.assign(new SimMemory(() => 0), { limit: 4 * LIMIT_BYTES });
+    },
+  });
+  const requests = Array.from({ length: 60 }, () => ({
+    program: world.programAt(world.leader!.place, 'PING'),
+    bytes: encodeRequest(['DEL', ...names(1000).split(' ')]),
+  }));
+  for (const { memory } of world.nodes) memory!.residentBytes = () => 4 * LIMIT_BYTES;
+  world.run(200);
+  for (const { bytes, program } of requests) program.raw(bytes.subarray(0, 6000));
+  world.run(5);
+  for (const { bytes, program } of requests) program.raw(bytes.subarray(6000));
+  world.run(1000);
+  for (const { program } of requests) assert.deepEqual(program.unread, [':0']);
 });

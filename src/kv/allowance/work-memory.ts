@@ -23,6 +23,7 @@ const UNLIMITED = Number.POSITIVE_INFINITY;
 /** That part: this share of the allowance, and at least this much. */
 const REMOVALS_SHARE = 1 / 2;
 const REMOVALS_BYTES_MIN = 16 * 2 ** 20;
+const GARBAGE_BYTES_MIN = 2 ** 20;
 
 /** Ends a command that would take its entry above the allowance. */
 export class AllowanceExceeded extends Error {
@@ -30,6 +31,8 @@ export class AllowanceExceeded extends Error {
 }
 
 export class WorkMemory {
+  /** Is told between two entries that the first one has left much garbage. It must not change the state. */
+  onGarbage: (bytes: number) => void = () => {};
   /** The allowance of the current entry; Infinity if it has none. */
   bytesMax: number = UNLIMITED;
   /** What the scripts and transactions around the current command hold. Each restores it at its end. */
@@ -54,6 +57,9 @@ export class WorkMemory {
     this.outerBytes = 0;
     this.removalBytesLeft = 0;
     this.builtBytes = 0;
+    const { commandBytes } = this;
+    this.commandBytes = 0;
+    if (commandBytes >= GARBAGE_BYTES_MIN) this.onGarbage(commandBytes);
   }
 
   /**

@@ -22,6 +22,10 @@ const MAPPED_SHARE = 1 / 48;
 /** A collection is repeated if it leaves less than this share of the heap, and a repetition is quick. */
 const SHRUNK_SHARE = 7 / 8;
 const QUICK_HEAP_BYTES = 64 * 2 ** 20;
+/** A collection copies the objects of sparse pages before it frees those. It may copy this part of the free
+ *  memory, and no more than V8 does by default. */
+const COPIED_PART = 1 / 6;
+const COPIED_MIB_MAX = 12;
 const ROOMY_SHARE = 7 / 8;
 
 /** The state of a flag of V8, which all instances share. */
@@ -84,6 +88,7 @@ export class NodeMemory implements Memory {
       this.collect({ type: 'minor' });
       return;
     }
+    this.limitCopying();
     // Without these flags, V8 leaves the gaps in its pages, and keeps empty pages for eight seconds.
     setFlagsFromString('--optimize-for-size --memory-pool-timeout=0');
     const heapBytes = getHeapStatistics().total_physical_size;
@@ -94,6 +99,13 @@ export class NodeMemory implements Memory {
     const leftBytes = getHeapStatistics().total_physical_size;
     if (leftBytes < SHRUNK_SHARE * heapBytes && leftBytes < QUICK_HEAP_BYTES) this.collect();
     setFlagsFromString('--no-optimize-for-size --memory-pool-timeout=8');
+  }
+
+  private limitCopying(): void {
+    const freeMib = (this.limitBytes() - this.residentBytes()) / 2 ** 20;
+    const mib = Math.floor(Math.min(COPIED_MIB_MAX, Math.max(1, COPIED_PART * freeMib)));
+    for (const purpose of ['reduce', 'optimize'])
+      setFlagsFromString(`--compaction-max-evacuated-bytes-mb-for-${purpose}-memory=${mib}`);
   }
 
   /** Whether the process can grow by this much at once, and still has room for its clients. */

@@ -5,6 +5,7 @@ import { realTimers } from '../time/real-timers.ts';
 import type { Bridge } from '../tls/bridge.ts';
 import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
+import { joinPausedInput } from './joined-input.ts';
 import { SendQueue } from './send-queue.ts';
 import { readArrived } from './shared-reads.ts';
 import { BRIDGE_SLICE_BYTES, SlicedWriter, sliceBytes } from './sliced-writer.ts';
@@ -62,6 +63,8 @@ export class NodeStream implements Stream {
   private isPaused = false;
   private isFlushing = false;
   private isDrainRequested = false;
+  /** See `joinPausedInput`; null until the socket is first paused. */
+  private releaseInput: (() => void) | null = null;
   /** Null unless `keepSendingWhileBlocked` was called. */
   private sendQueue: SendQueue | null = null;
 
@@ -130,7 +133,8 @@ export class NodeStream implements Stream {
     socket.on('end', () => (this.closes === null ? end() : this.closes(end)));
     for (const layer of new Set([socket, tcp])) layer.on('drain', () => this.onDrain());
     // A data listener doesn't start a socket that was paused.
-    if (this.isPaused) socket.pause();
+    this.releaseInput = null;
+    if (this.isPaused) this.pause();
     else socket.resume();
     this.release();
   }
@@ -233,12 +237,16 @@ export class NodeStream implements Stream {
 
   pause(): void {
     this.isPaused = true;
-    if (this.state !== 'held') this.sockets.socket.pause();
+    if (this.state === 'held') return;
+    this.releaseInput ??= joinPausedInput(this.sockets.socket);
+    this.sockets.socket.pause();
   }
 
   resume(): void {
     this.isPaused = false;
-    if (this.state !== 'held') this.sockets.socket.resume();
+    if (this.state === 'held') return;
+    this.releaseInput?.();
+    this.sockets.socket.resume();
   }
 
   flush(): void {

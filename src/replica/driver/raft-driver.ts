@@ -137,6 +137,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.garbage = new WorkGarbage(options.memory ?? null, machine);
     machine.readBytesMax = () =>
       workBytesOf(context.memory.workBytes, context.memory.workHeadroomBytes);
+    machine.onGarbage = (bytes) => context.memory.allocated(bytes, this.clock.now());
     this.growth = new GrowthLimit(this.raft, context.headroom, machine);
     this.memoryLimit = new MemoryLimit(this.raft, context.memory);
     machine.whileBusy = () => {

@@ -103,3 +103,19 @@ test('a bridge encrypts a long write only as the kernel takes it', async (t) => 
   assert.ok(Buffer.concat(received).equals(whole));
   assert.equal(Math.max(...lengths()), 256 * KIB);
 });
+
+test('the short records that reach a paused connection are kept in one piece, and in order', async (t) => {
+  const { client, server } = await subscriber(t);
+  const chunks: Buffer[] = [];
+  server.onBytes = (chunk) => void chunks.push(Buffer.from(chunk));
+  server.stream.pause();
+  client.setNoDelay(true);
+  const records = Array.from({ length: 200 }, (_, at) => `${at},`);
+  for (const record of records) {
+    client.write(record);
+    await nextPass();
+  }
+  server.stream.resume();
+  await until(() => Buffer.concat(chunks).toString() === records.join(''), 'all records');
+  assert.ok(chunks.length < 20, `${chunks.length} chunks`);
+});

@@ -77,7 +77,9 @@ export class NodeLedger extends Ledger<ClientConnection> {
         ),
       // Without a majority, requests are refused as soon as they are read.
       pendingBytes: () =>
-        clock.now() < node.view.hopefulUntilMs ? node.router.unansweredBytes + this.runningArgs.bytes : 0,
+        clock.now() < node.view.hopefulUntilMs
+          ? node.router.unansweredBytes + this.runningArgs.bytes
+          : 0,
       resume: ({ socket }) => node.turns.resumeLater(socket),
     });
   }
@@ -189,7 +191,8 @@ export class NodeLedger extends Ledger<ClientConnection> {
 
   left(client: ClientConnection): void {
     this.transactions.leave(client);
-    for (const book of [this.buffers, this.objects, this.args, this.runningArgs, this.strangers]) book.set(client, 0);
+    for (const book of [this.buffers, this.objects, this.args, this.runningArgs, this.strangers])
+      book.set(client, 0);
     this.uploads.release(client);
   }
 
