@@ -94,7 +94,7 @@ export class Gateway {
       sessions: new SessionPool(),
       departures: new Departures(options.clock),
       usualWait: new UsualWait(),
-      buffers: new GatewayLedger(options.clock, tracker.limits),
+      buffers: new GatewayLedger(options.clock, tracker.limits, tracker),
       pinned: new PinnedSubscribers(),
       reports: new Reports(options.clock),
       openings: new Semaphore(OPENING_LINKS_MAX),

@@ -113,7 +113,11 @@ export abstract class StateView {
 
   /** About how much memory the data and the scripts' sources take, or would after a restart. */
   get memoryBytes(): number {
-    return this.state.databases.memoryBytes + this.state.parts.scripts.bytes;
+    return this.state.databases.memoryBytes + this.scriptSourceBytes;
+  }
+
+  get scriptSourceBytes(): number {
+    return this.state.parts.scripts.bytes;
   }
 
   /** The replies that sessions keep until their clients acknowledge them. */

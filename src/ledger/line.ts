@@ -13,9 +13,10 @@ export class Line<Client> {
     return this.sources.has(client);
   }
 
-  /** A client that is in the line keeps its place. */
+  /** A client that is in the line keeps its place, unless its source has changed. */
   join(client: Client, source: unknown): void {
-    if (this.has(client)) return;
+    if (this.has(client) && this.sources.get(client) === source) return;
+    this.leave(client);
     this.sources.set(client, source);
     this.bySource.set(source, (this.bySource.get(source) ?? new Set()).add(client));
   }

@@ -199,6 +199,18 @@ it('uploads wait at their gateway for as long as the cluster is busy', { skip: s
   for (const uploader of uploaders) assert.equal(uploader.take(1, 200_000), '+OK');
 });
 
+it('without a majority, a gateway that is full of uploads still refuses a further one', {
+  skip: slow,
+}, () => {
+  const world = start();
+  const [late, ...uploaders] = Array.from({ length: 29 }, () => world.program('SET n 1'));
+  for (const node of world.nodes) world.cutFromPeers(node);
+  for (const uploader of uploaders) uploader.pipeline(`SET upload ${VALUE}`);
+  world.run(3000);
+  late!.pipeline(`SET upload ${VALUE}`);
+  assert.match(late!.take(1, 30_000), /^-/);
+});
+
 it("a link's long reply doesn't delay its commands with short ones", { skip: slow }, () => {
   const world = start();
   world.direct(`RPUSH longest ${VALUE}`);

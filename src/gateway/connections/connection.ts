@@ -433,7 +433,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     const unsentBytes = this.state === 'closed' ? 0 : this.output.bufferedBytes;
     const inputBytes = input.heldBytes;
     // A request is copied each time it is sent. That can't wait for room, so it counts from the start.
-    const longBytes = Math.min(inputBytes - SMALL_BYTES, limits.entryBytesMax);
+    const longBytes = inputBytes - input.backlogBytes - SMALL_BYTES;
     const inBytes = inputBytes + this.setup.heldBytes + Math.max(link?.unsentBytes ?? 0, longBytes);
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
     const heldBytes = inBytes + outBytes + (subscriptions?.heldBytes ?? 0);

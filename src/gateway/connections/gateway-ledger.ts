@@ -26,13 +26,15 @@ const WAITING_CHECKS_MAX = 20;
 export class GatewayLedger extends Ledger<BufferUser> {
   readonly messages: SharedMessages<BufferUser> = new SharedMessages();
   readonly limits: Limits;
+  private readonly cluster: { readonly isRefusing: boolean };
   private readonly line = new Line<BufferUser>();
   private readonly favoured = new Map<BufferUser, { trafficBytes: number; slowChecks: number }>();
   /** Whether the cluster's next answers will free memory, so that no upload has to begin without room. */
   private expectsRoom = false;
 
-  constructor(clock: Clock, limits: Limits) {
+  constructor(clock: Clock, limits: Limits, cluster: GatewayLedger['cluster']) {
     super(clock);
+    this.cluster = cluster;
     this.limits = limits;
   }
 
@@ -67,8 +69,9 @@ export class GatewayLedger extends Ledger<BufferUser> {
     return this.favoured.keys().next().value;
   }
 
+  /** A request is held twice while it is sent on. */
   private get turnBytes(): number {
-    return this.limits.valueBytesMax + TRANSFER_BYTES;
+    return 2 * (this.limits.valueBytesMax + TRANSFER_BYTES);
   }
 
   private release(user: BufferUser): void {
@@ -90,7 +93,8 @@ export class GatewayLedger extends Ledger<BufferUser> {
         this.release(user);
       user.wake();
     }
-    const awaitedBytes = this.isScarce ? this.buffers.sum((user) => user.awaitsCluster) : 0;
+    const mayExpect = this.isScarce && !this.cluster.isRefusing;
+    const awaitedBytes = mayExpect ? this.buffers.sum((user) => user.awaitsCluster) : 0;
     this.expectsRoom = awaitedBytes > UPLOADS_SHARE * this.bytesMax;
     this.favourNext();
     return this.line.size > 0;
@@ -98,11 +102,10 @@ export class GatewayLedger extends Ledger<BufferUser> {
 
   private favourNext(): void {
     const { favoured, line } = this;
-    // A request is held twice while it is sent on.
     const hasRoom = ({ awaitsCluster }: BufferUser) =>
       favoured.size === 0 && (awaitsCluster || !this.expectsRoom)
         ? this.mayBegin(null, 0)
-        : this.fits(2 * (favoured.size + 1) * this.turnBytes);
+        : this.fits((favoured.size + 1) * this.turnBytes);
     for (let user = line.take(hasRoom); user !== null; user = line.take(hasRoom)) {
       favoured.set(user, { trafficBytes: user.trafficBytes, slowChecks: 0 });
       this.began(user, this);

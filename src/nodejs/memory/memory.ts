@@ -25,7 +25,7 @@ const QUICK_HEAP_BYTES = 64 * 2 ** 20;
 /** A collection copies the objects of sparse pages before it frees those. It may copy this part of the free
  *  memory, and no more than V8 does by default. */
 const COPIED_PART = 1 / 6;
-const COPIED_MIB_MAX = 12;
+const COPIED_MIB_MAX = { reduce: 12, optimize: 6 } as const;
 const ROOMY_SHARE = 7 / 8;
 
 /** The state of a flag of V8, which all instances share. */
@@ -103,9 +103,11 @@ export class NodeMemory implements Memory {
 
   private limitCopying(): void {
     const freeMib = (this.limitBytes() - this.residentBytes()) / 2 ** 20;
-    const mib = Math.floor(Math.min(COPIED_MIB_MAX, Math.max(1, COPIED_PART * freeMib)));
-    for (const purpose of ['reduce', 'optimize'])
-      setFlagsFromString(`--compaction-max-evacuated-bytes-mb-for-${purpose}-memory=${mib}`);
+    const mib = Math.max(1, Math.floor(COPIED_PART * freeMib));
+    for (const [purpose, mibMax] of Object.entries(COPIED_MIB_MAX)) {
+      const flag = `--compaction-max-evacuated-bytes-mb-for-${purpose}-memory`;
+      setFlagsFromString(`${flag}=${Math.min(mib, mibMax)}`);
+    }
   }
 
   /** Whether the process can grow by this much at once, and still has room for its clients. */

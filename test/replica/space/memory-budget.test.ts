@@ -15,6 +15,7 @@ class Process {
   dataBytes = 0;
   memoryBytes = 0;
   gapBytes = 0;
+  scriptSourceBytes = 0;
   storedReplyBytes = 0;
   resident = 48;
   /** The part of `resident` that the allocator can return. */
@@ -86,6 +87,21 @@ describe('the budget of the data', () => {
       process.fill(factor, factor);
       assert.deepEqual([process.resident, process.problems], [900, ['memory-full']]);
     }
+  });
+
+  it('counts the sources of scripts, but not as data that new keys would resemble', () => {
+    const process = new Process();
+    process.scriptSourceBytes = 10 * MIB;
+    process.change(0, 10, 10);
+    assert.equal(process.budget.dataBytesMax, 842 * MIB);
+  });
+
+  it("takes the replies that sessions store from the clients' account", () => {
+    const process = new Process();
+    const { clientsBytesMax } = process.budget;
+    process.storedReplyBytes = 20 * MIB;
+    process.change(0, 0, 0);
+    assert.equal(process.budget.clientsBytesMax, clientsBytesMax - 20 * MIB);
   });
 
   it('expects new data to be like the present data, until the next measurement', () => {

@@ -14,6 +14,7 @@ test("a node doesn't blame other programs for the pages of its deleted data", ()
     dataBytes: 150 * MIB,
     memoryBytes: 150 * MIB,
     gapBytes: 0,
+    scriptSourceBytes: 0,
     storedReplyBytes: 0,
     snapshotBytes: 0,
     dropSpares() {},
