@@ -19,8 +19,8 @@ const TIGHT_SHARE = 3 / 4;
 /** The arguments of `Glibc.keepLittle`, as shares of the limit. */
 const FREE_END_SHARE = 1 / 1024;
 const MAPPED_SHARE = 1 / 48;
-/** A collection is repeated if it leaves less than this share of the heap, and a repetition is quick. */
-const SHRUNK_SHARE = 7 / 8;
+/** A collection is repeated if it has freed this much, in pages that it keeps, and a repetition is quick. */
+const FREED_BYTES_MIN = 4 * 2 ** 20;
 const QUICK_HEAP_BYTES = 64 * 2 ** 20;
 /** A collection copies the objects of sparse pages before it frees those. It may copy this part of the free
  *  memory, and no more than V8 does by default. */
@@ -34,6 +34,12 @@ let mayHeapGrow = true;
 function semiSpaceBytes(): number {
   const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
   return space === undefined ? 0 : space.space_used_size + space.space_available_size;
+}
+
+/** The resident memory of the old generation that holds no objects. */
+function emptyOldBytes(): number {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space');
+  return space === undefined ? 0 : space.physical_space_size - space.space_used_size;
 }
 
 /** The memory of this process. */
@@ -91,13 +97,14 @@ export class NodeMemory implements Memory {
     this.limitCopying();
     // Without these flags, V8 leaves the gaps in its pages, and keeps empty pages for eight seconds.
     setFlagsFromString('--optimize-for-size --memory-pool-timeout=0');
-    const heapBytes = getHeapStatistics().total_physical_size;
+    const heapBytes = getHeapStatistics().used_heap_size;
     if (kind === 'thorough')
       this.collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     else this.collect();
     // A collection returns only the pages that an earlier one has emptied.
-    const leftBytes = getHeapStatistics().total_physical_size;
-    if (leftBytes < SHRUNK_SHARE * heapBytes && leftBytes < QUICK_HEAP_BYTES) this.collect();
+    const leftBytes = getHeapStatistics().used_heap_size;
+    const hasEmptied = heapBytes - leftBytes > FREED_BYTES_MIN && emptyOldBytes() > FREED_BYTES_MIN;
+    if (hasEmptied && leftBytes < QUICK_HEAP_BYTES) this.collect();
     setFlagsFromString('--no-optimize-for-size --memory-pool-timeout=8');
   }
 
