@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { installNative, type Native, portableNative } from '../base/bytes/native.ts';
 
 /** For inputs below these lengths, JavaScript is faster than a call of native code. */
-const NATIVE_CRC_BYTES_MIN = 448;
+const NATIVE_CRC_BYTES_MIN = 256;
 const NATIVE_TEXT_BYTES_MIN = 12;
 const NATIVE_ZERO_BYTES_MIN = 1024;
 

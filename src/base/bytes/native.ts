@@ -14,9 +14,9 @@ export interface Native {
   writeByteString(into: Uint8Array, at: number, text: string): number;
 }
 
-/** The tables of the "slicing by sixteen" algorithm: at 256 × N + byte, the effect of a byte on the
+/** The tables of the "slicing by eight" algorithm: at 256 × N + byte, the effect of a byte on the
  *  checksum N bytes later. They share one array, because V8 checks each array in each round. */
-const crcTables = new Int32Array(16 * 256);
+const crcTables = new Int32Array(8 * 256);
 for (let byte = 0; byte < 256; byte++) {
   let c = byte;
   for (let bit = 0; bit < 8; bit++) c = c & 1 ? (c >>> 1) ^ 0xedb88320 : c >>> 1;
@@ -27,35 +27,6 @@ for (let at = 256; at < crcTables.length; at++) {
   crcTables[at] = crcTables[c & 0xff]! ^ (c >>> 8);
 }
 
-/** The effect of four bytes on the checksum, if `bytesAfter` more follow. */
-function crcOfWord(word: number, bytesAfter: number): number {
-  const at = bytesAfter << 8;
-  return (
-    crcTables[at + 0x300 + (word & 0xff)]! ^
-    crcTables[at + 0x200 + ((word >>> 8) & 0xff)]! ^
-    crcTables[at + 0x100 + ((word >>> 16) & 0xff)]! ^
-    crcTables[at + (word >>> 24)]!
-  );
-}
-
-/** The input is copied here to be read in words. That is quicker than making a view of its own. */
-const crcInput = new Uint8Array(4096);
-const crcWords = new DataView(crcInput.buffer);
-
-/** Continues the inverted checksum `c` with the start of `crcInput`. */
-function crcOfInput(length: number, c: number): number {
-  let at = 0;
-  for (; at <= length - 16; at += 16) {
-    c =
-      crcOfWord(c ^ crcWords.getInt32(at, true), 12) ^
-      crcOfWord(crcWords.getInt32(at + 4, true), 8) ^
-      crcOfWord(crcWords.getInt32(at + 8, true), 4) ^
-      crcOfWord(crcWords.getInt32(at + 12, true), 0);
-  }
-  for (; at < length; at++) c = crcTables[(c ^ crcInput[at]!) & 0xff]! ^ (c >>> 8);
-  return c;
-}
-
 /** The codes of a short text are collected in the list of its length. V8 passes such a list to a function
  *  faster than a typed array. */
 const codeLists = Array.from({ length: 65 }, (_, length) => Array<number>(length).fill(0));
@@ -63,12 +34,17 @@ const CODES_PER_CALL = 4096;
 
 export const portableNative: Native = {
   crc32(bytes, from, to, seed) {
+    const tables = crcTables;
     let c = ~seed;
-    for (let at = from; at < to; at += crcInput.length) {
-      const length = Math.min(to - at, crcInput.length);
-      crcInput.set(length === bytes.length ? bytes : bytes.subarray(at, at + length));
-      c = crcOfInput(length, c);
+    let i = from;
+    for (; i + 8 <= to; i += 8) {
+      c ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+      const first = tables[0x700 + (c & 0xff)]! ^ tables[0x600 + ((c >>> 8) & 0xff)]!;
+      const second = tables[0x500 + ((c >>> 16) & 0xff)]! ^ tables[0x400 + (c >>> 24)]!;
+      const third = tables[0x300 + bytes[i + 4]!]! ^ tables[0x200 + bytes[i + 5]!]!;
+      c = first ^ second ^ third ^ tables[0x100 + bytes[i + 6]!]! ^ tables[bytes[i + 7]!]!;
     }
+    for (; i < to; i++) c = tables[(c ^ bytes[i]!) & 0xff]! ^ (c >>> 8);
     return ~c >>> 0;
   },
   isZero(bytes, from, to) {
