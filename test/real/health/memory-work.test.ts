@@ -63,6 +63,8 @@ describe('the work of one command stays within the memory limit', { skip }, () =
         t.diagnostic(`peaks after ${name}: ${peaks.join(', ')} MiB`);
         assert.ok(Math.max(...peaks) <= mib, `after ${name}, the nodes have used ${peaks} MiB`);
       };
+      // With much headroom, a script would run out of steps before it runs out of memory.
+      assert.equal(await errorOf(['CONFIG', 'SET', 'script-steps-max', '200000000']), '');
       const members = "for i = 1, 2000 do redis.call('SADD', 'set', ('m'):rep(1000) .. i) end";
       assert.equal(await errorOf(script(members)), '');
       let fillers = 0;
@@ -75,7 +77,7 @@ describe('the work of one command stays within the memory limit', { skip }, () =
       for (const [name, words] of Object.entries(ENDLESS)) {
         const text = await errorOf(words);
         await assertWithinLimit(name);
-        assert.match(text, /memory that the nodes have free|free memory allows/, name);
+        assert.match(text, /memory that the nodes have free|free memory allows/, `${name}: ${text}`);
       }
       for (const [name, words] of Object.entries(WASTEFUL)) {
         assert.equal(await errorOf(words), '', name);
