@@ -1,9 +1,12 @@
-import { viewOf } from '../base/bytes/bytes.ts';
+import { partOf, viewOf } from '../base/bytes/bytes.ts';
 
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
-/** From this length on, reading words gains more time than creating a view takes. */
-const VIEW_BYTES_MIN = 256;
+/** From this length on, reading words gains more time than a copy takes. */
+const WORDS_BYTES_MIN = 128;
+/** An input that fits is copied here, which is quicker than creating a view of it. */
+const copy = new Uint8Array(4096);
+const copyView = viewOf(copy);
 
 /**
  * MurmurHash3, x86, 32 bits (Austin Appleby, public domain), of bytes[from, to). It is no defence against
@@ -11,7 +14,11 @@ const VIEW_BYTES_MIN = 256;
  * @returns a signed 32-bit integer, which V8 stores without allocating.
  */
 export function murmur3(bytes: Uint8Array, from: number, to: number, seed: number): number {
-  if (to - from >= VIEW_BYTES_MIN) return murmur3View(viewOf(bytes), from, to, seed);
+  if (to - from > copy.length) return murmur3View(viewOf(bytes), from, to, seed);
+  if (to - from >= WORDS_BYTES_MIN) {
+    copy.set(partOf(bytes, from, to));
+    return murmur3View(copyView, 0, to - from, seed);
+  }
   let h = seed | 0;
   const tail = from + ((to - from) & ~3);
   for (let at = from; at < tail; at += 4) {

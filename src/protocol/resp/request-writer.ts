@@ -20,7 +20,7 @@ export const sizeOfWords = (words: RequestWords): number =>
 
 /** Encodes one request as a RESP array of bulk strings, in a buffer of its own. */
 export function encodeRequest(words: RequestWords): Uint8Array {
-  return write(new ByteWriter(sizeOf(words)), [words]).copy();
+  return writeWords(new ByteWriter(sizeOfWords(words)), words).copy();
 }
 
 /** How many bytes a request has, if its texts are ASCII. */
@@ -36,7 +36,7 @@ export function encodedBytes(words: RequestWords): number {
 /** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
 export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
   const piece = arena.take(encodedBytes(words));
-  const out = write(new ByteWriter(piece), [words]);
+  const out = writeWords(new ByteWriter(piece), words);
   // The piece fits exactly, unless a text isn't ASCII.
   return out.bytes === piece ? piece : out.view();
 }
@@ -44,21 +44,20 @@ export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
 /** Encodes several requests one after another. Those that are already encoded are copied. */
 export function encodeRequests(requests: readonly (RequestWords | Uint8Array)[]): Uint8Array {
   const bytes = requests.reduce((sum, request) => sum + sizeOf(request), 0);
-  return write(new ByteWriter(bytes), requests).view();
+  const out = new ByteWriter(bytes);
+  for (const request of requests) {
+    if (request instanceof Uint8Array) out.raw(request);
+    else writeWords(out, request);
+  }
+  return out.view();
 }
 
-function write(out: ByteWriter, requests: readonly (RequestWords | Uint8Array)[]): ByteWriter {
-  for (const words of requests) {
-    if (words instanceof Uint8Array) {
-      out.raw(words);
-      continue;
-    }
-    writeLength(out, ARRAY, words.length);
-    for (const word of words) {
-      loopStep();
-      if (typeof word !== 'string') writeBulk(out, word);
-      else if (!writeAscii(out, word)) writeBulk(out, utf8Encode(word));
-    }
+function writeWords(out: ByteWriter, words: RequestWords): ByteWriter {
+  writeLength(out, ARRAY, words.length, 0);
+  for (const word of words) {
+    loopStep();
+    if (typeof word !== 'string') writeBulk(out, word);
+    else if (!writeAscii(out, word)) writeBulk(out, utf8Encode(word));
   }
   return out;
 }
@@ -67,9 +66,8 @@ const sizeOf = (request: RequestWords | Uint8Array): number =>
   request instanceof Uint8Array ? request.length : sizeOfWords(request);
 
 function writeBulk(out: ByteWriter, bytes: Uint8Array): void {
-  const { length } = bytes;
-  writeLength(out, BULK, length);
-  out.reserve(length + 2);
+  const length = bytes.length | 0;
+  writeLength(out, BULK, length, length + 2);
   const at = copyBytes(bytes, 0, length, out.bytes, out.length);
   out.bytes[at] = CR;
   out.bytes[at + 1] = LF;
@@ -82,8 +80,7 @@ function writeBulk(out: ByteWriter, bytes: Uint8Array): void {
  */
 function writeAscii(out: ByteWriter, text: string): boolean {
   const before = out.length;
-  writeLength(out, BULK, text.length);
-  out.reserve(text.length + 2);
+  writeLength(out, BULK, text.length, text.length + 2);
   const { bytes } = out;
   if (!writeIfAscii(bytes, out.length, text)) {
     out.length = before;
@@ -102,9 +99,9 @@ function lengthLineBytes(length: number): number {
   return bytes;
 }
 
-/** Writes a line such as `$12`. */
-function writeLength(out: ByteWriter, kind: number, length: number): void {
-  out.reserve(lengthLineBytes(length));
+/** Writes a line such as `$12`, and makes room for the bytes after it. */
+function writeLength(out: ByteWriter, kind: number, length: number, bytesAfter: number): void {
+  out.reserve(lengthLineBytes(length) + bytesAfter);
   const { bytes } = out;
   bytes[out.length] = kind;
   const at = writeDigits(bytes, out.length + 1, length);
