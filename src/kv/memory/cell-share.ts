@@ -7,13 +7,12 @@ import { wordSum } from './word-sum.ts';
 
 /** The hash of a cell's key and value, computed from its bytes. */
 export function hashContent(cells: Cells, address: Address, database: number): number {
+  const code = itemCode(cells.type(address), database);
+  if (!cells.isSummed(address)) return cells.murmur(address, code);
   const bytes = cells.bytes(address);
   const valueFrom = cells.valueFrom(address);
-  const code = itemCode(cells.type(address), database);
   const seed = murmur3(bytes, cells.keyFrom(address), valueFrom, code);
-  const valueTo = valueFrom + cells.valueLength(address);
-  if (cells.isSummed(address)) return wordSum(viewOf(bytes), valueFrom, valueTo, seed);
-  return murmur3(bytes, valueFrom, valueTo, seed);
+  return wordSum(viewOf(bytes), valueFrom, valueFrom + cells.valueLength(address), seed);
 }
 
 /** Replaces a stale hash in a cell's share. @returns by how much the share has changed */

@@ -1,5 +1,6 @@
 import { byteString, copyBytes } from '../../base/bytes/bytes.ts';
 import { type Revision, revision } from '../../base/log/ids.ts';
+import { murmur3View } from '../murmur3.ts';
 import { NumberList } from './number-list.ts';
 import { PendingHashes } from './pending-hashes.ts';
 import { type Address, pageOf, Slab } from './slab.ts';
@@ -171,27 +172,19 @@ export class Cells {
   }
 
   /**
-   * Fills in the value and metadata after `create` or `resize`. The value starts at
-   * bytes[valueFrom] and has the length given there.
+   * Fills in the value and revision after `create` or `resize`. The value starts at
+   * bytes[valueFrom] and has the length given there. `setShare` must follow.
    */
-  write(
-    address: Address,
-    bytes: Uint8Array,
-    valueFrom: number,
-    modRevision: Revision,
-    share: number,
-  ): void {
+  write(address: Address, bytes: Uint8Array, valueFrom: number, modRevision: Revision): void {
     const { slab } = this;
     const offset = this.slab.offsetOf(address);
     const at = offset >> 2;
     const words = slab.pageWords[pageOf(address)]!;
-    words[at + SHARE] = share;
     words[at + REVISION_LOW] = modRevision;
     words[at + REVISION_HIGH] = modRevision / WORD;
     const valueAt = offset + HEADER_BYTES + words[at + KEY_LENGTH]!;
     const valueTo = valueFrom + words[at + VALUE_LENGTH]!;
     copyBytes(bytes, valueFrom, valueTo, slab.pageBytes[pageOf(address)]!, valueAt);
-    this.pending.delete(address);
   }
 
   /** Whether `edit` can give the cell a value of this length, and this expiry time. */
@@ -222,6 +215,18 @@ export class Cells {
     words[at + VALUE_LENGTH] = edit.length;
     words[at + SERIAL_HIGH]! &= ~HAS_EXPIRY;
     if (expiresAtMs !== NO_EXPIRY) writeExpiry(words, at, expiresAtMs);
+  }
+
+  /** The hash of the value, whose seed is the hash of the key with this seed. */
+  murmur(address: Address, seed: number): number {
+    const { slab } = this;
+    const offset = slab.offsetOf(address);
+    const words = slab.pageWords[pageOf(address)]!;
+    const view = slab.pageViews[pageOf(address)]!;
+    const keyFrom = offset + HEADER_BYTES;
+    const valueFrom = keyFrom + words[(offset >> 2) + KEY_LENGTH]!;
+    const valueTo = valueFrom + words[(offset >> 2) + VALUE_LENGTH]!;
+    return murmur3View(view, valueFrom, valueTo, murmur3View(view, keyFrom, valueFrom, seed));
   }
 
   /** @param isPending whether the share was made from a stale hash of the value */

@@ -20,7 +20,7 @@ export function cellFor(cells: Cells, key: Uint8Array, item: KeptItem, database:
   const { value, modRevision, serial, expiresAtMs, type, large } = item;
   const code = large === null ? type : type + LARGE;
   const address = cells.create(key, 0, key.length, value.length, serial, expiresAtMs, code);
-  cells.write(address, value, 0, modRevision, 0);
+  cells.write(address, value, 0, modRevision);
   hashAgain(cells, address, database);
   return address;
 }

@@ -6,7 +6,6 @@ import type { Allocate } from '../collections/block.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import type { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';
-import { murmur3 } from '../murmur3.ts';
 import { itemCode, itemShare } from '../snapshot/state-hash.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { hashAgain } from './cell-share.ts';
@@ -307,12 +306,11 @@ export class Keyspace {
       if (wasString) this.collections.add(serial, type, stored);
       else this.collections.update(serial, type, stored);
     } else if (!wasString) this.removeCollection(serial);
-    const keyHash = murmur3(key, keyFrom, keyTo, itemCode(code, this.database));
+    cells.write(address, value, valueFrom, modRevision);
     const isPending = isHashedLater && valueBytes >= LONG_VALUE_BYTES;
-    const content = isPending ? 0 : this.commons.source.hash(value, valueFrom, valueTo, keyHash);
+    const content = isPending ? 0 : cells.murmur(address, itemCode(code, this.database));
     const share = itemShare(content, modRevision, serial, expiresAtMs);
-    cells.write(address, value, valueFrom, modRevision, share);
-    if (isPending) cells.pending.set(address, valueBytes);
+    cells.setShare(address, share, isPending);
     this.sum = (this.sum + share) | 0;
     return serial;
   }

@@ -35,6 +35,7 @@ export class Page {
   readonly bytes: Uint8Array;
   /** The page's memory as 32-bit words. */
   readonly words: Int32Array;
+  readonly view: DataView;
   used = 0;
   /** Neighbours in the list of `SizeClass.roomy`. */
   previous: Page | null = null;
@@ -52,6 +53,7 @@ export class Page {
     const buffer = spares?.take(length) ?? new ArrayBuffer(length);
     this.bytes = new Uint8Array(buffer);
     this.words = new Int32Array(buffer);
+    this.view = new DataView(buffer);
   }
 
   get isFull(): boolean {

@@ -54,6 +54,7 @@ export class Slab {
   /** The memory of each page as bytes, and as signed 32-bit words in the byte order of the host. */
   readonly pageBytes: Uint8Array[] = [EMPTY.bytes];
   readonly pageWords: Int32Array[] = [EMPTY.words];
+  readonly pageViews: DataView[] = [EMPTY.view];
   /** The work that `compact` has to do to free as much memory as the sparse slab has taken anew. */
   owedWork = 0;
   /** A keyspace replaces this with the estimate that all databases share. */
@@ -237,6 +238,7 @@ export class Slab {
     this.pages[number] = page;
     this.pageBytes[number] = page.bytes;
     this.pageWords[number] = page.words;
+    this.pageViews[number] = page.view;
     this.cellBytes[number] = page.sizeClass.cellBytes;
   }
 
