@@ -111,9 +111,9 @@ export abstract class StateView {
     return this.state.dataBytes;
   }
 
-  /** About how much memory the data and the scripts' sources take, or would after a restart. */
+  /** About how much memory the data takes, or would after a restart. */
   get memoryBytes(): number {
-    return this.state.databases.memoryBytes + this.scriptSourceBytes;
+    return this.state.databases.memoryBytes;
   }
 
   get scriptSourceBytes(): number {

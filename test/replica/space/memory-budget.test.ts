@@ -92,7 +92,7 @@ describe('the budget of the data', () => {
   it('counts the sources of scripts, but not as data that new keys would resemble', () => {
     const process = new Process();
     process.scriptSourceBytes = 10 * MIB;
-    process.change(0, 10, 10);
+    process.change(0, 0, 10);
     assert.equal(process.budget.dataBytesMax, 842 * MIB);
   });
 
