@@ -26,6 +26,13 @@ export function loopSteps(count: number): void {
   if (stepsLeft <= 0) report();
 }
 
+/** Runs work that takes milliseconds, and can't be interrupted. */
+export function longStep(work: () => void): void {
+  report();
+  work();
+  report();
+}
+
 function report(): void {
   stepsLeft = STEPS_PER_REPORT;
   for (const observer of loopObservers) observer();

@@ -36,6 +36,8 @@ export abstract class Ledger<Client extends Holder> {
   private readonly transfers = new Map<unknown, { client: Client; untilMs: number }>();
   private timer: Timer | null = null;
   private isClosed = false;
+  /** When the last client got stuck. */
+  private stuckAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -69,6 +71,11 @@ export abstract class Ledger<Client extends Holder> {
 
   protected get isExceeded(): boolean {
     return this.usedBytes > this.bytesMax;
+  }
+
+  /** Whether clients have just got stuck. */
+  get hasStuck(): boolean {
+    return this.clock.now() < this.stuckAtMs + 2 * STUCK_MS;
   }
 
   idleMsOf(client: Client): number {
@@ -125,7 +132,9 @@ export abstract class Ledger<Client extends Holder> {
     if (this.timer !== null || this.isClosed) return;
     this.timer = this.clock.timer(this.clock.now() + CHECK_MS, () => {
       this.timer = null;
+      const { stuckBytes } = this.buffers;
       this.buffers.check(CHECK_MS, ({ progress }) => progress);
+      if (this.buffers.stuckBytes > stuckBytes) this.stuckAtMs = this.clock.now();
       this.forgetTransfers();
       if (this.checked() || this.buffers.bytes + this.transfers.size > 0) this.checkLater();
     });

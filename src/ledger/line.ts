@@ -4,6 +4,7 @@ export class Line<Client> {
   /** The next source is first. */
   private readonly bySource = new Map<unknown, Set<Client>>();
   private readonly sources = new Map<Client, unknown>();
+  private readonly tookLast = new Set<unknown>();
 
   get size(): number {
     return this.sources.size;
@@ -27,14 +28,24 @@ export class Line<Client> {
     const clients = this.bySource.get(source)!;
     this.sources.delete(client);
     clients.delete(client);
-    if (clients.size === 0) this.bySource.delete(source);
+    if (clients.size > 0) return;
+    this.bySource.delete(source);
+    this.tookLast.delete(source);
   }
 
-  /** Removes the next client that is first of its source and `mayGo`. @returns null if there is none */
-  take(mayGo: (client: Client) => boolean): Client | null {
+  /**
+   * Removes the next client that is first of its source and `mayGo`.
+   * @param hasStuck whether clients get stuck. Those that have come with them probably will too, so
+   *   the last of a source goes every other time.
+   * @returns null if there is none
+   */
+  take(mayGo: (client: Client) => boolean, hasStuck = false): Client | null {
     for (const [source, clients] of this.bySource) {
-      const client = clients.values().next().value!;
+      const takesLast = hasStuck && !this.tookLast.has(source);
+      const client = takesLast ? [...clients].at(-1)! : clients.values().next().value!;
       if (!mayGo(client)) continue;
+      if (takesLast) this.tookLast.add(source);
+      else this.tookLast.delete(source);
       this.bySource.delete(source);
       this.bySource.set(source, clients);
       this.leave(client);

@@ -113,7 +113,7 @@ export class Uploads<Client extends Uploader> {
   }
 
   private admitNext(): Client {
-    const client = this.line.take(() => true)!;
+    const client = this.line.take(() => true, this.ledger.hasStuck)!;
     this.admit(client);
     this.host.resume(client);
     return client;

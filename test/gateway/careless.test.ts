@@ -173,6 +173,25 @@ describe('clients that ask for more replies than they read', () => {
   });
 });
 
+it('a reader behind a hundred of its own host that read nothing waits about a second', {
+  skip: slow,
+}, () => {
+  const world = new GatewayWorld({ limits: { ...limits, clientsBytesMax: 8 * MIB } });
+  world.direct(`SET long ${VALUE}`);
+  const connect = () => new Program(world, 'shared', world.leader!.place);
+  const [polite, ...deaf] = Array.from({ length: 101 }, connect);
+  for (const client of deaf) {
+    client.call('PING');
+    client.pause();
+  }
+  for (const client of deaf) client.pipeline(...Array(5).fill('MGET long long long long'));
+  world.run(500);
+  for (let count = 0; count < 3; count++) {
+    const tookMs = msOf(world, polite!, 'GET long', `$${VALUE}`);
+    assert.ok(tookMs < 1500, `${tookMs} ms`);
+  }
+});
+
 it('clients that read slowly keep no other long reply waiting', { skip: slow }, () => {
   const world = start();
   const { place } = world.leader!;

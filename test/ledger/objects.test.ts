@@ -205,3 +205,19 @@ it("the keys of waiting uploads don't keep them waiting", { skip: slow }, () => 
   world.run(1000);
   for (const { program } of requests) assert.deepEqual(program.unread, [':0']);
 });
+
+it('a host that leaks connections keeps out no client of a gateway', { skip: slow }, () => {
+  const memory = Object.assign(new SimMemory(() => 0), { limit: 8 * LIMIT_BYTES });
+  const world = new GatewayWorld({
+    limits: defaultLimits,
+    prepare({ nodes }) {
+      for (const node of nodes) node.memory = memory;
+    },
+  });
+  const open = () => new Program(world, 'leaker', world.leader!.place).call('PING');
+  for (let count = 0; count < 140; count++) assert.equal(open(), '+PONG');
+  memory.residentBytes = () => 8 * LIMIT_BYTES;
+  world.run(1000);
+  assert.match(open(), /max number of clients/);
+  for (let count = 0; count < 60; count++) world.program('GET k');
+});

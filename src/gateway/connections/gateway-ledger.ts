@@ -106,7 +106,8 @@ export class GatewayLedger extends Ledger<BufferUser> {
       favoured.size === 0 && (awaitsCluster || !this.expectsRoom)
         ? this.mayBegin(null, 0)
         : this.fits((favoured.size + 1) * this.turnBytes);
-    for (let user = line.take(hasRoom); user !== null; user = line.take(hasRoom)) {
+    const next = () => line.take(hasRoom, this.hasStuck);
+    for (let user = next(); user !== null; user = next()) {
       favoured.set(user, { trafficBytes: user.trafficBytes, slowChecks: 0 });
       this.began(user, this);
       user.wake();

@@ -1,5 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { longStep } from '../../base/long-loops.ts';
 import type { Log } from '../../platform/log.ts';
 import type { Collection, Memory } from '../../platform/memory.ts';
 import { useShortSlices } from '../network/sliced-writer.ts';
@@ -50,10 +51,11 @@ export class NodeMemory implements Memory {
   private limit = Number.POSITIVE_INFINITY;
   private available = Number.POSITIVE_INFINITY;
   private readAtMs = Number.NEGATIVE_INFINITY;
-  private collect: ((options?: object) => void) | null = null;
+  private collect: ((...options: object[]) => void) | null = null;
   /** Undefined until it is needed. */
   private foundGlibc: Glibc | null | undefined;
   private isTight = false;
+  private isCollecting = false;
 
   /**
    * @param givenBytes as for `nodeLimit`
@@ -83,28 +85,37 @@ export class NodeMemory implements Memory {
     return heap.total_physical_size + heap.external_memory + heap.malloced_memory;
   }
 
+  /** Several collections in a row can outlast an election timeout, so heartbeats are sent between them. */
   collectGarbage(kind: Collection = 'full'): void {
+    // The code that sends them also looks for garbage.
+    if (this.isCollecting) return;
+    this.isCollecting = true;
+    if (kind === 'young') this.collectOnce({ type: 'minor' });
+    else this.collectAll(kind === 'thorough');
+    this.isCollecting = false;
+  }
+
+  private collectOnce(...options: object[]): void {
     if (this.collect === null) {
       setFlagsFromString('--expose-gc');
       // Otherwise another thread frees the buffers later, and they count as allocated until then.
       setFlagsFromString('--no-concurrent-array-buffer-sweeping');
       this.collect = runInNewContext('gc') as () => void;
     }
-    if (kind === 'young') {
-      this.collect({ type: 'minor' });
-      return;
-    }
+    longStep(() => this.collect!(...options));
+  }
+
+  private collectAll(isThorough: boolean): void {
     this.limitCopying();
     // Without these flags, V8 leaves the gaps in its pages, and keeps empty pages for eight seconds.
     setFlagsFromString('--optimize-for-size --memory-pool-timeout=0');
     const heapBytes = getHeapStatistics().used_heap_size;
-    if (kind === 'thorough')
-      this.collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    else this.collect();
+    if (isThorough) this.collectOnce({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+    else this.collectOnce();
     // A collection returns only the pages that an earlier one has emptied.
     const leftBytes = getHeapStatistics().used_heap_size;
     const hasEmptied = heapBytes - leftBytes > FREED_BYTES_MIN && emptyOldBytes() > FREED_BYTES_MIN;
-    if (hasEmptied && leftBytes < QUICK_HEAP_BYTES) this.collect();
+    if (hasEmptied && leftBytes < QUICK_HEAP_BYTES) this.collectOnce();
     setFlagsFromString('--no-optimize-for-size --memory-pool-timeout=8');
   }
 
@@ -123,7 +134,7 @@ export class NodeMemory implements Memory {
   }
 
   returnHoles(): void {
-    this.glibc?.trim();
+    longStep(() => this.glibc?.trim());
   }
 
   private get glibc(): Glibc | null {

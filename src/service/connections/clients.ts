@@ -58,7 +58,7 @@ export class Clients {
     this.fanout = new Fanout(options.limits, this.ledger);
     this.lingering = new Lingering(options.limits, options.clock);
     this.places = new Places(options.limits, options.clock, options.socketsMax);
-    this.places.fillsMemory = (sockets, links) => this.ledger.isFullWith(sockets, links);
+    this.places.fillsMemory = (...counts) => this.ledger.isFullWith(...counts);
     this.readAhead = new ReadAhead(options, this.ledger);
     this.replyRoom = new ReplyRoom(node, this.ledger);
     this.sessionQueue = new SessionQueue(node);

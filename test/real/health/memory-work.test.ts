@@ -77,7 +77,11 @@ describe('the work of one command stays within the memory limit', { skip }, () =
       for (const [name, words] of Object.entries(ENDLESS)) {
         const text = await errorOf(words);
         await assertWithinLimit(name);
-        assert.match(text, /memory that the nodes have free|free memory allows/, `${name}: ${text}`);
+        assert.match(
+          text,
+          /memory that the nodes have free|free memory allows/,
+          `${name}: ${text}`,
+        );
       }
       for (const [name, words] of Object.entries(WASTEFUL)) {
         assert.equal(await errorOf(words), '', name);

@@ -1,5 +1,6 @@
 import { present } from '../../../base/assert.ts';
 import type { Limits } from '../../../base/limits.ts';
+import { loopSteps } from '../../../base/long-loops.ts';
 import { Book } from '../../../ledger/book.ts';
 import { Ledger } from '../../../ledger/ledger.ts';
 import {
@@ -22,6 +23,9 @@ import { CLIENTS_HEAP_SHARE, HEAP } from '../../requests/heap-use.ts';
 import type { ClientConnection } from '../client-connection.ts';
 import type { NodeServices } from '../node-services.ts';
 import { TransactionTurns } from './transaction-turns.ts';
+
+/** Making this much of a reply takes as long as a step of a loop. */
+const BYTES_PER_STEP = 512;
 
 const FULL = {
   buffers:
@@ -145,13 +149,15 @@ export class NodeLedger extends Ledger<ClientConnection> {
   }
 
   /** Whether the node must accept no more connections from those that have many. The estimate alone
-   *  would refuse connections that fit, and a lack of headroom alone may pass. */
-  isFullWith(sockets: number, links: number): boolean {
+   *  would refuse connections that fit, and a lack of headroom alone may pass. A gateway isn't refused
+   *  for the sockets of others. */
+  isFullWith(sockets: number, links: number, isLink: boolean): boolean {
     const { clientsBytesMax, headroomBytes } = this.memory;
     const tlsBytes = this.hasTls ? sockets * HEAP.tls : 0;
-    const bytes = tlsBytes + (sockets + links) * HEAP.connection;
+    const socketBytes = isLink ? 0 : tlsBytes + sockets * HEAP.connection;
+    const bytes = socketBytes + links * HEAP.connection;
     // The buffers of TLS double with the first long request, and no account can take them back.
-    return headroomBytes < tlsBytes && bytes > CONNECTIONS_SHARE * clientsBytesMax;
+    return headroomBytes < (isLink ? 0 : tlsBytes) && bytes > CONNECTIONS_SHARE * clientsBytesMax;
   }
 
   /** Whether a request with this many arguments and bytes would have room if it were alone. */
@@ -181,6 +187,7 @@ export class NodeLedger extends Ledger<ClientConnection> {
 
   /** Called when a long reply was computed, even if it was then dropped. */
   computed(bytes: number): void {
+    loopSteps(bytes / BYTES_PER_STEP);
     this.memory.allocated(bytes, this.clock.now());
   }
 

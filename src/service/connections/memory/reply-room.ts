@@ -50,7 +50,10 @@ interface Backlog {
 /** Keeps the postponed reads of all clients, and runs them. */
 export class ReplyRoom {
   private readonly node: Node;
-  private readonly ledger: Pick<Ledger<Connection>, 'began' | 'isScarce' | 'mayBegin'> & {
+  private readonly ledger: Pick<
+    Ledger<Connection>,
+    'began' | 'hasStuck' | 'isScarce' | 'mayBegin'
+  > & {
     computed(bytes: number): void;
   };
   private readonly backlogs = new Map<Connection, Backlog>();
@@ -144,7 +147,7 @@ export class ReplyRoom {
     // Each kind has a budget of its own, so that neither starves the other.
     this.renewBudget();
     while (this.hasBudget) {
-      const next = waiting.take(this.fits);
+      const next = waiting.take(this.fits, this.ledger.hasStuck);
       if (next === null) break;
       this.serve(next, nowMs, true);
     }

@@ -66,7 +66,7 @@ export class Places {
   private readonly doubtful = new Set<Place>();
   private sockets = 0;
   /** Whether the memory is too full for more than this many sockets and links. */
-  fillsMemory: (sockets: number, links: number) => boolean = () => false;
+  fillsMemory: (sockets: number, links: number, isLink: boolean) => boolean = () => false;
 
   /** @param socketsMax the descriptors for clients, at least `clientsMax` */
   constructor(limits: Limits, clock: Clock, socketsMax: number = Number.POSITIVE_INFINITY) {
@@ -192,7 +192,7 @@ export class Places {
     let held = source.taken;
     let places = this.all.size;
     let { sockets } = this;
-    const heldMax = this.fillsMemory(sockets, places - sockets)
+    const heldMax = this.fillsMemory(sockets, places - sockets, origin.trunk !== null)
       ? Math.min(EXTRA_PLACES, source.placesMax)
       : source.placesMax;
     const hasPlace = () => held < heldMax && held < HELD_PER_FREE * (placesMax - places);
