@@ -41,10 +41,11 @@ export class Line<Client> {
    */
   take(mayGo: (client: Client) => boolean, hasStuck = false): Client | null {
     for (const [source, clients] of this.bySource) {
-      const takesLast = hasStuck && !this.tookLast.has(source);
-      const client = takesLast ? [...clients].at(-1)! : clients.values().next().value!;
-      if (!mayGo(client)) continue;
-      if (takesLast) this.tookLast.add(source);
+      const first = clients.values().next().value!;
+      if (!mayGo(first)) continue;
+      const last = hasStuck && !this.tookLast.has(source) ? [...clients].at(-1)! : first;
+      const client = last !== first && mayGo(last) ? last : first;
+      if (client !== first) this.tookLast.add(source);
       else this.tookLast.delete(source);
       this.bySource.delete(source);
       this.bySource.set(source, clients);

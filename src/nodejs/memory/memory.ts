@@ -55,7 +55,7 @@ export class NodeMemory implements Memory {
   /** Undefined until it is needed. */
   private foundGlibc: Glibc | null | undefined;
   private isTight = false;
-  private isCollecting = false;
+  isCollecting = false;
 
   /**
    * @param givenBytes as for `nodeLimit`
@@ -87,11 +87,14 @@ export class NodeMemory implements Memory {
 
   /** Several collections in a row can outlast an election timeout, so heartbeats are sent between them. */
   collectGarbage(kind: Collection = 'full'): void {
-    // The code that sends them also looks for garbage.
-    if (this.isCollecting) return;
-    this.isCollecting = true;
     if (kind === 'young') this.collectOnce({ type: 'minor' });
     else this.collectAll(kind === 'thorough');
+  }
+
+  private pauseFor(work: () => void): void {
+    if (this.isCollecting) return;
+    this.isCollecting = true;
+    longStep(work);
     this.isCollecting = false;
   }
 
@@ -102,7 +105,7 @@ export class NodeMemory implements Memory {
       setFlagsFromString('--no-concurrent-array-buffer-sweeping');
       this.collect = runInNewContext('gc') as () => void;
     }
-    longStep(() => this.collect!(...options));
+    this.pauseFor(() => this.collect!(...options));
   }
 
   private collectAll(isThorough: boolean): void {
@@ -134,7 +137,7 @@ export class NodeMemory implements Memory {
   }
 
   returnHoles(): void {
-    longStep(() => this.glibc?.trim());
+    this.pauseFor(() => this.glibc?.trim());
   }
 
   private get glibc(): Glibc | null {

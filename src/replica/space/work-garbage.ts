@@ -35,7 +35,7 @@ export class WorkGarbage {
   /** Call it regularly during a long command. */
   busy(nowMs: number): void {
     const { memory } = this;
-    if (memory === null || nowMs < this.dueMs) return;
+    if (memory === null || nowMs < this.dueMs || memory.isCollecting) return;
     this.dueMs = nowMs + MEASURE_MS;
     if (this.startBytes === null) {
       this.allocatedBytesMin = memory.allocatedBytes();
