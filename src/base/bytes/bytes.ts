@@ -196,6 +196,10 @@ export function readU64(bytes: Uint8Array, at: number): number {
   return high === 0 ? low : low + high * HIGH;
 }
 
+/** Whether `readU64` would return a safe integer. */
+export const isSafeU64 = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at + 7] === 0 && bytes[at + 6]! < 0x20;
+
 export function writeU64(bytes: Uint8Array, at: number, value: number): void {
   const high = value < HIGH ? 0 : Math.floor(value / HIGH);
   // The `%` operator is slow for numbers above 2^32, so it is used only when needed.

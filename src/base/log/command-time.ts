@@ -1,4 +1,4 @@
-import { readU32, readU64, writeU64 } from '../bytes/bytes.ts';
+import { isSafeU64, readU32, readU64, writeU64 } from '../bytes/bytes.ts';
 import { bytesOfClass } from './allowance.ts';
 
 /*
@@ -49,6 +49,10 @@ export function timeOf(bytes: Uint8Array, at: number): number {
   const high = bytes[at + TIME_AT + 4]! | (last << 8);
   return readU32(bytes, at + TIME_AT) + high * 2 ** 32;
 }
+
+/** Whether `timeOf` returns a safe integer, for a payload with a time. */
+export const hasSafeTime = (bytes: Uint8Array, at: number): boolean =>
+  hasCeiling(bytes, at) || isSafeU64(bytes, at + TIME_AT);
 
 /**
  * Writes the leader's time into a command's payload, and removes any ceiling and allowance. A payload of
