@@ -31,7 +31,7 @@ export class AllowanceExceeded extends Error {
 }
 
 export class WorkMemory {
-  /** Is told between two entries that the first one has left much garbage. It must not change the state. */
+  /** Called between entries if the last one has left much garbage. It must not change the state. */
   onGarbage: (bytes: number) => void = () => {};
   /** The allowance of the current entry; Infinity if it has none. */
   bytesMax: number = UNLIMITED;

@@ -20,11 +20,11 @@ const TIGHT_SHARE = 3 / 4;
 /** The arguments of `Glibc.keepLittle`, as shares of the limit. */
 const FREE_END_SHARE = 1 / 1024;
 const MAPPED_SHARE = 1 / 48;
-/** A collection is repeated if it has freed this much, in pages that it keeps, and a repetition is quick. */
+/** A collection is repeated if it has freed this much in pages that it keeps, and that is quick. */
 const FREED_BYTES_MIN = 4 * 2 ** 20;
 const QUICK_HEAP_BYTES = 64 * 2 ** 20;
-/** A collection copies the objects of sparse pages before it frees those. It may copy this part of the free
- *  memory, and no more than V8 does by default. */
+/** A collection copies the objects of sparse pages before it frees those. It may copy this part of the
+ *  free memory, and no more than V8 does by default. */
 const COPIED_PART = 1 / 6;
 const COPIED_MIB_MAX = { reduce: 12, optimize: 6 } as const;
 const ROOMY_SHARE = 7 / 8;
@@ -85,7 +85,7 @@ export class NodeMemory implements Memory {
     return heap.total_physical_size + heap.external_memory + heap.malloced_memory;
   }
 
-  /** Several collections in a row can outlast an election timeout, so heartbeats are sent between them. */
+  /** Several collections can outlast an election timeout, so heartbeats are sent between them. */
   collectGarbage(kind: Collection = 'full'): void {
     if (kind === 'young') this.collectOnce({ type: 'minor' });
     else this.collectAll(kind === 'thorough');
