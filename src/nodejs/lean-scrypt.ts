@@ -18,6 +18,15 @@ const carried = new Int32Array(SALSA_WORDS);
 const rounds = new Int32Array(SALSA_WORDS);
 const mixed = new Int32Array(BLOCK_WORDS);
 
+/** Hashes in a row share it, because their tables would pile up until a collection. */
+let lastTable: WeakRef<Int32Array> | null = null;
+
+function takeTable(words: number): Int32Array {
+  const table = lastTable?.deref();
+  lastTable = null;
+  return table?.length === words ? table : new Int32Array(words);
+}
+
 const rotated = (word: number, bits: number): number => (word << bits) | (word >>> (32 - bits));
 
 function quarterRound(a: number, b: number, c: number, d: number): void {
@@ -65,7 +74,7 @@ export async function leanScrypt(
   const block = new Int32Array(BLOCK_WORDS);
   const bytes = Buffer.from(block.buffer);
   bytes.set(littleEndian(pbkdf2Sync(secret, salt, 1, bytes.length, 'sha256')));
-  const table = new Int32Array(Math.ceil(count / KEPT_EVERY) * BLOCK_WORDS);
+  const table = takeTable(Math.ceil(count / KEPT_EVERY) * BLOCK_WORDS);
   for (let step = 0; step < count; step++) {
     if (step % STEPS_PER_TURN === 0) await nextTurn();
     if (step % KEPT_EVERY === 0) table.set(block, (step / KEPT_EVERY) * BLOCK_WORDS);
@@ -81,5 +90,6 @@ export async function leanScrypt(
     for (let i = 0; i < BLOCK_WORDS; i++) block[i]! ^= chosen[i]!;
     mix(block);
   }
+  lastTable = new WeakRef(table.fill(0));
   return pbkdf2Sync(secret, littleEndian(bytes), 1, length, 'sha256');
 }
