@@ -92,6 +92,9 @@ export interface Stream {
   readonly bufferedBytes: number;
   /** What is left of the write in progress, if `bufferedBytes` falls only when a whole write is done. */
   readonly writingBytes?: number;
+  /** What the kernel still holds for the other side. It takes more only after a third of that has left,
+   *  so a slow reader's progress shows only here. */
+  readonly kernelBytes?: number;
   /** The input of a paused stream that waits in this process, if it doesn't wait in the kernel. */
   readonly heldBytes?: number;
   /** Whether a stream that was dialed still waits for the address of its host name. */

@@ -41,7 +41,8 @@ export class Output {
 
   /** A number that changes when the client reads; null if it has read everything. */
   get progress(): number | null {
-    return this.bufferedBytes === 0 ? null : this.writtenBytes - this.unsentBytes;
+    if (this.bufferedBytes === 0) return null;
+    return this.writtenBytes - this.unsentBytes - (this.stream.kernelBytes ?? 0);
   }
 
   write(bytes: Uint8Array): void {

@@ -1,3 +1,5 @@
+import { findFunctions } from '../c-library.ts';
+
 /** The controls of glibc's allocator. */
 export interface Glibc {
   /** Returns the free pages within the heaps to the system. `free` returns only those at a heap's end. */
@@ -19,24 +21,16 @@ const threshold = (bytes: number): number => Math.floor(Math.min(bytes, THRESHOL
 
 /** @returns null with a different C library, or if this Node.js doesn't permit foreign functions */
 export function findGlibc(): Glibc | null {
-  const { emitWarning } = process;
-  // The module announces that it is experimental, in a line that doesn't belong in a node's log.
-  process.emitWarning = () => {};
-  try {
-    const { functions } = process.getBuiltinModule('node:ffi').dlopen(null, {
-      malloc_trim: { arguments: ['uint64'], return: 'int32' },
-      mallopt: { arguments: ['int32', 'int32'], return: 'int32' },
-    });
-    return {
-      trim: () => void functions.malloc_trim(0n),
-      keepLittle(endBytes, mappedBytes) {
-        functions.mallopt(M_TRIM_THRESHOLD, threshold(endBytes));
-        functions.mallopt(M_MMAP_THRESHOLD, threshold(mappedBytes));
-      },
-    };
-  } catch {
-    return null;
-  } finally {
-    process.emitWarning = emitWarning;
-  }
+  const functions = findFunctions({
+    malloc_trim: { arguments: ['uint64'], return: 'int32' },
+    mallopt: { arguments: ['int32', 'int32'], return: 'int32' },
+  });
+  if (functions === null) return null;
+  return {
+    trim: () => void functions.malloc_trim(0n),
+    keepLittle(endBytes, mappedBytes) {
+      functions.mallopt(M_TRIM_THRESHOLD, threshold(endBytes));
+      functions.mallopt(M_MMAP_THRESHOLD, threshold(mappedBytes));
+    },
+  };
 }

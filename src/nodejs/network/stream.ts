@@ -6,6 +6,7 @@ import type { Bridge } from '../tls/bridge.ts';
 import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
 import { joinPausedInput } from './joined-input.ts';
+import { kernelQueueBytes } from './kernel-queue.ts';
 import { SendQueue } from './send-queue.ts';
 import { readArrived } from './shared-reads.ts';
 import { BRIDGE_SLICE_BYTES, SlicedWriter, sliceBytes } from './sliced-writer.ts';
@@ -198,6 +199,10 @@ export class NodeStream implements Stream {
     };
     const bytes = _handle?.writeQueueSize ?? 0;
     return bytes === 0 ? 0 : bytes + (this.slices?.restBytes ?? 0);
+  }
+
+  get kernelBytes(): number {
+    return kernelQueueBytes(this.sockets.tcp);
   }
 
   write(bytes: Uint8Array): void {

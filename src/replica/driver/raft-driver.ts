@@ -516,6 +516,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   applied(entry: Entry, reply: Reply): void {
+    this.garbage.commandsEnded();
     this.probe?.applied(entry, reply);
     if (entry.type === EntryType.Configuration) this.onConfiguration(entry.index, entry.payload);
     this.service.applied(entry, reply);

@@ -21,7 +21,7 @@ export class WorkGarbage {
   private readonly memory: Memory | null;
   private readonly machine: Pick<StateView, 'memoryBytes'>;
   private dueMs = 0;
-  /** What was allocated besides the data when this turn's first command became long; null before that. */
+  /** What was allocated besides the data when the first command since `commandsEnded` became long; null before that. */
   private startBytes: number | null = null;
   /** The least that was allocated since then, or since the last collection. */
   private allocatedBytesMin = 0;
@@ -55,7 +55,7 @@ export class WorkGarbage {
     return bytes - this.allocatedBytesMin > GARBAGE_SHARE * memory.limitBytes();
   }
 
-  /** Call it after a turn's commands. Their garbage would lower the allowance of the next ones. */
+  /** Call it after each entry, and after a turn's reads. The next command needs the memory. */
   commandsEnded(): void {
     const { memory, startBytes } = this;
     if (memory === null || startBytes === null) return;

@@ -67,7 +67,9 @@ export class ClientOutput {
   /** A number that changes when the client reads some of its unread replies. */
   get progress(): number {
     const { queuedBytes, sentBytes, stream } = this;
-    return sentBytes - queuedBytes - stream.bufferedBytes - (stream.writingBytes ?? 0);
+    const { bufferedBytes, writingBytes = 0 } = stream;
+    const kernelBytes = bufferedBytes === 0 ? 0 : (stream.kernelBytes ?? 0);
+    return sentBytes - queuedBytes - bufferedBytes - writingBytes - kernelBytes;
   }
 
   /**
