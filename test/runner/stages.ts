@@ -53,6 +53,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/gateway/subscribers/burst',
       'real/gateway/subscribers/crowd',
       'real/gateway/trunks/busy-leader',
+      'real/health/memory-clients',
       'real/health/memory-collections',
       'real/health/memory-elections',
       'real/redis/sentinel/clients',

@@ -55,7 +55,7 @@ describe('a node reports its certificate', () => {
   });
 
   it('if its next start could not load the files, until they are right again', async () => {
-    assert.match((await status()).out, / ok\n$/);
+    assert.match((await status()).out, / ok\n\nMEMORY/);
     const key = readFileSync(node.key);
     for (const [spoil, reason] of [
       [() => rmSync(node.key), /node-key\.pem doesn't exist/],
@@ -66,7 +66,7 @@ describe('a node reports its certificate', () => {
       await untilProblem(cluster, 'n1', 'certificate-unusable');
       const { code, out, err } = await status();
       assert.equal(code, 0);
-      assert.match(out, / certificate unusable\n$/);
+      assert.match(out, / certificate unusable\n\nMEMORY/);
       assert.match(err, reason);
       assert.equal((await page('/health/voter')).trim(), 'ok');
       writeFileSync(node.key, key);
