@@ -20,8 +20,10 @@ const TIGHT_SHARE = 3 / 4;
 /** The arguments of `Glibc.keepLittle`, as shares of the limit. */
 const FREE_END_SHARE = 1 / 1024;
 const MAPPED_SHARE = 1 / 48;
-/** A collection is repeated if it has freed this much in pages that it keeps, and that is quick. */
-const FREED_BYTES_MIN = 4 * 2 ** 20;
+/** A collection is repeated if it leaves less than this share of the heap, or this much in pages that it
+ *  has emptied, and a repetition is quick. */
+const SHRUNK_SHARE = 7 / 8;
+const KEPT_BYTES_MIN = 4 * 2 ** 20;
 const QUICK_HEAP_BYTES = 64 * 2 ** 20;
 /** A collection copies the objects of sparse pages before it frees those. It may copy this part of the
  *  free memory, and no more than V8 does by default. */
@@ -112,13 +114,16 @@ export class NodeMemory implements Memory {
     this.limitCopying();
     // Without these flags, V8 leaves the gaps in its pages, and keeps empty pages for eight seconds.
     setFlagsFromString('--optimize-for-size --memory-pool-timeout=0');
-    const heapBytes = getHeapStatistics().used_heap_size;
+    const before = getHeapStatistics();
     if (isThorough) this.collectOnce({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     else this.collectOnce();
-    // A collection returns only the pages that an earlier one has emptied.
-    const leftBytes = getHeapStatistics().used_heap_size;
-    const hasEmptied = heapBytes - leftBytes > FREED_BYTES_MIN && emptyOldBytes() > FREED_BYTES_MIN;
-    if (hasEmptied && leftBytes < QUICK_HEAP_BYTES) this.collectOnce();
+    // A collection returns only the pages that an earlier one has emptied. They are in a pool, or
+    // still in the old generation.
+    const { total_physical_size: residentBytes, used_heap_size: usedBytes } = getHeapStatistics();
+    const hasPooled = residentBytes < SHRUNK_SHARE * before.total_physical_size;
+    const keptBytes = Math.min(before.used_heap_size - usedBytes, emptyOldBytes());
+    if ((hasPooled || keptBytes > KEPT_BYTES_MIN) && usedBytes < QUICK_HEAP_BYTES)
+      this.collectOnce();
     setFlagsFromString('--no-optimize-for-size --memory-pool-timeout=8');
   }
 
