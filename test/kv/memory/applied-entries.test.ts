@@ -24,7 +24,8 @@ async function keptOf(lines: readonly string[], databases: readonly number[]): P
     lines.map((line) => appliedBuffer(machine, line, database)),
   );
   await setImmediate();
-  new NodeMemory(null).collectGarbage();
+  // Only this kind ends the compiler's background jobs, which may refer to an entry.
+  new NodeMemory(null).collectGarbage('thorough');
   assert.ok(machine.lastApplied > buffers.length);
   return buffers.filter((buffer) => buffer.deref() !== undefined).length;
 }
