@@ -1,6 +1,6 @@
 import type { Holder, Ledger } from './ledger.ts';
 import { Line } from './line.ts';
-import { TRANSFER_BYTES, UPLOADS_SHARE } from './rules.ts';
+import { SCARCE_SHARE, TRANSFER_BYTES, UPLOADS_SHARE } from './rules.ts';
 
 /** An upload that has lasted until a check counts less, because it isn't copied while it arrives. */
 const SLOW_WEIGHT = 1 / 8;
@@ -28,13 +28,15 @@ interface Upload {
 }
 
 /** Makes long requests wait in the kernel while those in flight fill their share of a node's memory. An
- *  admitted one is read to its end. */
+ *  admitted one is read to its end, unless the older ones will take half of the account. */
 export class Uploads<Client extends Uploader> {
   private readonly ledger: Ledger<Client>;
   private readonly host: UploadsHost<Client>;
   private readonly line = new Line<Client>();
   /** Those in the line have the weight 0. */
   private readonly uploads = new Map<Client, Upload>();
+  /** The admitted uploads that wait for older ones. */
+  private readonly halted = new Set<Client>();
   private reservedBytes = 0;
   /** The length of the last admitted upload, less `bytesMax` for each check since. */
   private debtBytes = 0;
@@ -74,7 +76,23 @@ export class Uploads<Client extends Uploader> {
       else line.join(client, client.socket.source);
       this.ledger.checkLater();
     }
-    return !line.has(client);
+    if (line.has(client)) return false;
+    if (this.mayGrow(client)) return true;
+    this.halted.add(client);
+    return false;
+  }
+
+  /** Slow uploads reserve less than their length, so they may not all fit if they speed up together. */
+  private mayGrow(client: Client): boolean {
+    const { ledger, line, uploads } = this;
+    let leftBytes = SCARCE_SHARE * ledger.bytesMax;
+    // The next read may double the memory of each.
+    if (2 * ledger.usedBytes <= leftBytes) return true;
+    for (const [older, { bytes }] of uploads) {
+      if (older === client || leftBytes <= 0) break;
+      if (!line.has(older) && !ledger.isStuck(older)) leftBytes -= bytes;
+    }
+    return leftBytes > 0;
   }
 
   /** Called when the request is complete, or its connection has closed. */
@@ -83,10 +101,12 @@ export class Uploads<Client extends Uploader> {
     if (upload !== undefined) this.reserve(upload, 0, 0);
     this.uploads.delete(client);
     this.line.leave(client);
+    this.halted.delete(client);
   }
 
   /** Admits the waiting requests that fit. Called in each turn. */
   run(): void {
+    if (this.halted.size > 0) this.resumeHalted();
     while (this.line.size > 0 && this.hasRoom) this.admitNext();
   }
 
@@ -103,9 +123,17 @@ export class Uploads<Client extends Uploader> {
     }
     this.debtBytes -= this.bytesMax;
     const isIdle = arrivedBytes < TRANSFER_BYTES && ledger.mayBegin(this, 0);
-    if ((isIdle || this.reservedBytes === 0) && this.debtBytes <= 0 && line.size > 0)
-      ledger.began(this.admitNext(), this);
+    const mayExceed = (isIdle || this.reservedBytes === 0) && this.halted.size === 0;
+    if (mayExceed && this.debtBytes <= 0 && line.size > 0) ledger.began(this.admitNext(), this);
     this.run();
+  }
+
+  private resumeHalted(): void {
+    for (const client of this.halted) {
+      if (!this.mayGrow(client)) continue;
+      this.halted.delete(client);
+      this.host.resume(client);
+    }
   }
 
   private get hasRoom(): boolean {

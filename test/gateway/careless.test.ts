@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import type { Address } from '../../src/platform/network.ts';
+import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { SlowCommands, slowKey } from '../replica/slow-commands.ts';
@@ -216,6 +217,23 @@ it('uploads wait at their gateway for as long as the cluster is busy', { skip: s
   world.run(100);
   for (const uploader of uploaders) uploader.pipeline(`SET upload ${VALUE}`);
   for (const uploader of uploaders) assert.equal(uploader.take(1, 200_000), '+OK');
+});
+
+it('slow uploads that speed up together all arrive', { skip: slow }, () => {
+  const world = new GatewayWorld({ limits: { ...limits, clientsBytesMax: 8 * MIB } });
+  const bytes = encodeRequest(['MSET', 'a', VALUE, 'b', VALUE]);
+  const uploaders = Array.from({ length: 24 }, () => world.programAt(world.leader!.place, 'PING'));
+  const slowBytes = 70 * KIB;
+  for (const uploader of uploaders) uploader.raw(bytes.subarray(0, slowBytes));
+  for (let at = slowBytes; at < slowBytes + 50; at++) {
+    world.run(100);
+    for (const uploader of uploaders) uploader.raw(bytes.subarray(at, at + 1));
+  }
+  for (let at = slowBytes + 50; at < bytes.length; at += 32 * KIB) {
+    for (const uploader of uploaders) uploader.raw(bytes.subarray(at, at + 32 * KIB));
+    world.run(5);
+  }
+  for (const uploader of uploaders) assert.equal(uploader.take(1, 30_000), '+OK');
 });
 
 it('without a majority, a gateway that is full of uploads still refuses a further one', {

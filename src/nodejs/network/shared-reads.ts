@@ -1,6 +1,7 @@
 import { readSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { Duplex } from 'node:stream';
+import { loopSteps } from '../../base/long-loops.ts';
 
 /*
  * With Node's option `onread`, a socket reads into a given buffer, and needs neither an allocation nor
@@ -14,6 +15,9 @@ const sharesMemory = process.platform !== 'win32';
 export const PLAINTEXT: Uint8Array = new Uint8Array(64 * 1024);
 /** TLS fills `PLAINTEXT` while it still reads from this one. */
 export const CIPHERTEXT: Uint8Array = new Uint8Array(64 * 1024);
+
+/** With TLS, each record is a read. One pass of the event loop can have a hundred thousand. */
+const READ_STEPS = 8;
 
 /** Gets bytes that the next read will overwrite. */
 type Receiver = (bytes: Uint8Array) => void;
@@ -38,6 +42,7 @@ export function readInto(socket: Socket, buffer: Uint8Array, receive: Receiver):
   keys ??= findKeys();
   if (keys.buffer === undefined || keys.callback === undefined) return;
   const callback = (length: number): boolean => {
+    loopSteps(READ_STEPS);
     const bytes = buffer.subarray(0, length);
     const mustQueue = socket.readableFlowing !== true || socket.readableLength > 0;
     if (mustQueue) return socket.push(Buffer.from(bytes));
