@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextPass } from 'node:timers/promises';
 import { connect, TLSSocket } from 'node:tls';
+import { loopObservers } from '../../../src/base/long-loops.ts';
 import { GATEWAY_PROTOCOL } from '../../../src/nodejs/tls/bridge.ts';
 import type { Stream } from '../../../src/platform/network.ts';
 import { MessageQueue, writeSlices } from '../../../src/protocol/fanout/message-queue.ts';
@@ -118,4 +119,14 @@ test('the short records that reach a paused connection are kept in one piece, an
   server.stream.resume();
   await until(() => Buffer.concat(chunks).toString() === records.join(''), 'all records');
   assert.ok(chunks.length < 20, `${chunks.length} chunks`);
+});
+
+test('a node can send heartbeats while it reads many records that it does not parse', async (t) => {
+  const { client, server } = await subscriber(t);
+  const observer = t.mock.fn();
+  loopObservers.add(observer);
+  t.after(() => loopObservers.delete(observer));
+  for (let count = 0; count < 600; count++) await new Promise((done) => client.write('x', done));
+  await until(() => server.bytes.length === 600, 'all records');
+  assert.ok(observer.mock.callCount() >= 2, `${observer.mock.callCount()} reports`);
 });
