@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { InputBuffer } from '../../src/protocol/resp/input-buffer.ts';
 import { encodeRequests } from '../../src/protocol/resp/request-writer.ts';
 import { splitReplies } from '../protocol/raw-replies.ts';
 
@@ -11,8 +12,8 @@ const wordBytes = (word: Request[number]) => (typeof word === 'string' ? bytesOf
 /** A connection to a node, a gateway or Redis that returns the bytes of each reply. */
 export class RawLink {
   private readonly socket: Socket;
-  /** The start of an incomplete reply. */
-  private unread: Buffer = Buffer.alloc(0);
+  /** Has the start of an incomplete reply. A copy for each chunk would pause the reader for seconds. */
+  private readonly input = new InputBuffer();
   private readonly replies: Buffer[] = [];
   private wanted = 0;
   private done: (replies: Buffer[]) => void = () => {};
@@ -56,11 +57,16 @@ export class RawLink {
     this.socket.destroy();
   }
 
+  private get unread(): Buffer {
+    const { at, bytes, end } = this.input;
+    return Buffer.from(bytes.buffer, bytes.byteOffset + at, end - at);
+  }
+
   private read(chunk: Buffer): void {
-    this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
+    this.input.feed(chunk);
     for (const reply of splitReplies(this.unread)) {
       this.replies.push(reply);
-      this.unread = this.unread.subarray(reply.length);
+      this.input.at += reply.length;
     }
     if (this.wanted === 0 || this.replies.length < this.wanted) return;
     this.wanted = 0;
