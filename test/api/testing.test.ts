@@ -40,10 +40,13 @@ describe('a cluster for tests', () => {
       const before = process.memoryUsage().arrayBuffers;
       await using cluster = await testCluster();
       await cluster.connect().set('large', 'x'.repeat(2 ** 20));
+      // The first one only begins to free the buffers.
+      gc();
+      gc();
       process.stdout.write(String((process.memoryUsage().arrayBuffers - before) / 2 ** 20));`;
-    const argv = ['--input-type=module', '--eval', program];
+    const argv = ['--expose-gc', '--input-type=module', '--eval', program];
     const takenMiB = Number.parseFloat(execFileSync(process.execPath, argv, { encoding: 'utf8' }));
-    assert.ok(takenMiB < 60, `${takenMiB} MiB`);
+    assert.ok(takenMiB < 20, `${takenMiB} MiB`);
   });
 
   it('goes on through failures of its nodes', { skip: slow }, async () => {
