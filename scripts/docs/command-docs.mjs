@@ -40,6 +40,8 @@ export const isOwn = ({ name }) => !ofRedis.has(name) && !name.startsWith('senti
 
 const wordsOf = (name) => name.replace('|', ' ').toUpperCase();
 
+const links = (names) => names.map((name) => linkTo(wordsOf(name))).join(' · ');
+
 /** The generated parts of docs/reference/commands.md. @param {{ name: string }[]} commands */
 export function commandParts(commands) {
   const known = new Map(commands.map((spec) => [spec.name, spec]));
@@ -49,17 +51,28 @@ export function commandParts(commands) {
   const names = [...new Set([...known.keys(), ...Object.values(redis.groups).flat()])].sort(
     (a, b) => (wordsOf(a) < wordsOf(b) ? -1 : 1),
   );
-  const links = (some) => some.map((name) => linkTo(wordsOf(name))).join(' · ');
   const sections = Object.entries(titles).flatMap(([group, title]) => {
     const members = names.filter((name) => groupOf(name) === group);
     return [
       `## ${title}`,
-      links(members.filter((name) => known.has(name))),
+      index(members.flatMap((name) => known.get(name) ?? [])),
       ...members.map((name) => section(name, known.get(name))),
     ];
   });
   const own = names.filter((name) => known.has(name) && isOwn({ name }));
   return { own: links(own), commands: paragraphs(sections) };
+}
+
+/** Links to the commands of a group, with one row for all that have the same ACL categories. */
+function index(specs) {
+  const categoriesOf = (spec) =>
+    aclCategories(spec)
+      .map((category) => code(`@${category}`))
+      .join(' ');
+  const rows = [...Map.groupBy(specs, categoriesOf)]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([categories, same]) => [links(same.map(({ name }) => name)), categories]);
+  return table(['commands', 'ACL categories'], rows);
 }
 
 /** Whether an example says more than the syntax: it shows keywords, or operands such as `(5` and `-1`. */
@@ -84,9 +97,6 @@ function section(name, spec) {
     examples.length > 0 &&
       needsExample(spec) &&
       `Example: ${examples.map((words) => code(`dkvs ${words}`)).join(', ')}`,
-    `ACL categories: ${aclCategories(spec)
-      .map((category) => code(`@${category}`))
-      .join(' ')}`,
   ];
   return paragraphs(
     heading,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { aclCategories } from '../../src/kv/access/categories.ts';
 import { type CommandSpec, commands } from '../../src/protocol/commands/command-table.ts';
 import { page } from './documents.ts';
 import { ROOT } from './sources.ts';
@@ -27,6 +28,16 @@ test('every command has a heading of its own, so that a search finds it', () => 
   for (const { name, syntax } of commands) {
     const start = `\n### ${name.replace('|', ' ').toUpperCase()}\n\n\`${syntax}\`\n`;
     assert.ok(text.includes(start), `${name} has no heading: run \`npm run docs\``);
+  }
+});
+
+test('every command is in one row of an index, which has its ACL categories', () => {
+  const rows = [...page('docs/reference/commands.md').text.matchAll(/^\| (.*) \| (.*) \|$/gm)];
+  for (const spec of commands) {
+    const link = `[${spec.name.replace('|', ' ').toUpperCase()}](#`;
+    const shown = rows.filter(([, links]) => links!.includes(link)).map(([, , cell]) => cell);
+    const categories = aclCategories(spec).map((category) => `\`@${category}\``);
+    assert.deepEqual(shown, [categories.join(' ')], spec.name);
   }
 });
 
