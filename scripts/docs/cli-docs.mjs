@@ -4,12 +4,19 @@
 import { built, code, paragraphs, prose, table, textBlock } from './generated-parts.mjs';
 
 const { commandTable } = await built('cli/commands');
-const { connectOptions, readsOption } = await built('cli/connect');
+const { connectOptions, nodeOptions, readsOption } = await built('cli/connect');
 const { environmentName } = await built('nodejs/settings/environment');
 const { hasOptionalValue } = await built('nodejs/settings/options');
 const { serveOptions } = await built('server/settings/serve-settings');
 
 const clientOptions = [...connectOptions, readsOption];
+
+/** The sets of flags that settings.md explains, and that a command can take as a whole. */
+const NODE_SETTINGS = { specs: serveOptions, link: 'all [node settings](settings.md#nodes)' };
+const CONNECTION_SETTINGS = {
+  specs: nodeOptions,
+  link: 'the [connection settings](settings.md#connection-settings)',
+};
 
 /** The width to which the descriptions of commands are wrapped. */
 const COLUMNS = 100;
@@ -32,7 +39,11 @@ export function settingsParts() {
         prose(spec.summary),
       ]),
     );
-  return { nodes: settings(serveOptions), clients: settings(clientOptions) };
+  return {
+    nodes: settings(serveOptions),
+    connection: settings(nodeOptions),
+    clients: settings(clientOptions.filter((spec) => !nodeOptions.includes(spec))),
+  };
 }
 
 /** Data commands, which have a topic, are in docs/reference/commands.md. Only their flags are here. */
@@ -73,21 +84,27 @@ function section({ name, summary, usage, description, examples, options }) {
   );
 }
 
-/** A table of the command's own flags. Those that settings.md explains are only named. */
+/** A table of the command's own flags, and links to those that settings.md explains. */
 function flags(options, runsNodes) {
   const headingOf = (spec) => {
     if (runsNodes && serveOptions.includes(spec)) return 'nodes';
     return clientOptions.includes(spec) ? 'clients' : null;
   };
-  const below = Map.groupBy(options, headingOf);
-  const rows = below
-    .get(null)
-    ?.map((spec) => [usageOf(spec), defaultOf(spec), prose(spec.summary)]);
-  const named = ['nodes', 'clients'].flatMap((heading) => {
-    const names = below.get(heading)?.map(({ name }) => code(`--${name}`));
-    return names ? `[Settings of ${heading}](settings.md#${heading}): ${names.join(', ')}.` : [];
-  });
-  return [rows ? table(['flag', 'default', 'meaning'], rows) : '', ...named];
+  const rows = options
+    .filter((spec) => headingOf(spec) === null)
+    .map((spec) => [
+      usageOf(spec),
+      prose(spec.summary) + (spec.fallback === undefined ? '' : ` (default: ${defaultOf(spec)})`),
+    ]);
+  // By name, because a command may describe a flag of the set in its own table, as top does --timeout.
+  const takes = ({ name }) => options.some((spec) => spec.name === name);
+  const sets = [NODE_SETTINGS, CONNECTION_SETTINGS].filter(({ specs }) => specs.every(takes));
+  const others = options
+    .filter((spec) => headingOf(spec) !== null && !sets.some(({ specs }) => specs.includes(spec)))
+    .map((spec) => `[${code(`--${spec.name}`)}](settings.md#${headingOf(spec)})`);
+  const shared = new Intl.ListFormat('en-GB').format([...sets.map(({ link }) => link), ...others]);
+  if (rows.length === 0) return shared && `Takes ${shared}.`;
+  return [table(['flag', 'meaning'], rows), shared && `Also takes ${shared}.`];
 }
 
 /** Makes paragraphs of lines that were wrapped for a terminal. Indented lines are tables, and keep their form. */

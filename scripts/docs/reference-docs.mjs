@@ -28,8 +28,12 @@ export async function referencePages() {
 async function metricsParts() {
   const { metrics } = await built('server/http/metrics');
   const { gatewayMetrics } = await built('server/gateway/gateway-metrics');
-  const rowOf = ({ name, type, help }) => [code(name), type, help];
-  const tableOf = (list) => table(['metric', 'type', 'meaning'], list.map(rowOf));
+  const rowOf = ({ name, type, help }) => {
+    if (type !== (name.endsWith('_total') ? 'counter' : 'gauge'))
+      throw new Error(`${name} is a ${type}, but metrics.md says that only counters end in _total`);
+    return [code(name), help];
+  };
+  const tableOf = (list) => table(['metric', 'meaning'], list.map(rowOf));
   return { metrics: tableOf(metrics), gateway: tableOf(gatewayMetrics) };
 }
 
@@ -92,7 +96,7 @@ async function limitsParts() {
         // Without the names of source files.
         comment.replaceAll(/ \([\w/.`-]*[/.][\w/.`-]*\)/g, ''),
         amount(name, values[name]),
-        type === 'SessionLimits' ? '' : (SETTING_OF_LIMIT[name] ?? ''),
+        SETTING_OF_LIMIT[name] ?? '',
       ]);
   const limits = (...lists) => table(['limit', 'value', 'setting'], lists.flat());
   const fixed = FIXED_LIMITS.map(([name, meaning, folder = '']) => [
@@ -127,7 +131,11 @@ async function limitsParts() {
       rows('lua/limits.ts', 'ScriptLimits', Object.values(scriptLimits).at(-1)),
       ofCache,
     ),
-    sessions: limits(rows('base/limits.ts', 'SessionLimits', defaultLimits.sessions)),
+    // No setting changes these.
+    sessions: table(
+      ['limit', 'value'],
+      rows('base/limits.ts', 'SessionLimits', defaultLimits.sessions).map((row) => row.slice(0, 2)),
+    ),
     nodes: limits(
       rows('base/limits.ts', 'Limits', defaultLimits, (name) => !OF_COMMANDS.includes(name)),
     ),

@@ -4,20 +4,27 @@ import { code, fieldsOf, paragraphs, prose, source, table } from './generated-pa
 
 const FILES = ['protocol/status.ts', 'protocol/cluster-time.ts', 'protocol/late-commits.ts'];
 
-/** @param {string} text the source of the types @returns {string} a table for STATUS, and one for each object in it */
+/** @param {string} text the source of the types @returns {string} a table for STATUS, and one for each type of object in it */
 export function statusDocs(text = FILES.map(source).join('\n')) {
   const allFieldsOf = (type) => {
     const bases = new RegExp(`interface ${type} extends ([\\w, ]+) {`).exec(text)?.[1].split(', ');
     return [...fieldsOf(text, type), ...(bases ?? []).flatMap(allFieldsOf)];
   };
+  /** The heading of each type's table: the first field that has this type. */
+  const headings = new Map();
   const sections = (heading, fields) => {
     const objects = [];
     const rows = fields.map(({ name, type, comment }) => {
       if (comment === '') throw new Error(`the field ${name} of STATUS needs a comment`);
       const [item] = /\w+/.exec(type.replace('readonly ', ''));
       const isObject = fieldsOf(text, item) !== null;
-      if (isObject) objects.push(...sections(`### ${name}`, allFieldsOf(item)));
-      const shown = isObject ? `[object](#${name.toLowerCase()})` : valueType(type, item);
+      if (isObject && !headings.has(item)) {
+        headings.set(item, name);
+        objects.push(...sections(`### ${name}`, allFieldsOf(item)));
+      }
+      const shown = isObject
+        ? `[object](#${headings.get(item).toLowerCase()})`
+        : valueType(type, item);
       return [
         code(name),
         shown + (type.endsWith('[]') ? ' list' : '') + (type.endsWith('| null') ? ' or null' : ''),

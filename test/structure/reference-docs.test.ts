@@ -21,6 +21,13 @@ test('the references are up to date: `npm run docs` generates them', { skip: slo
 
 test('the reference has every command of dkvs with all its flags', async () => {
   const sections = page('docs/reference/command-line.md').text.split(/^### /m);
+  const settings = page('docs/reference/settings.md').text;
+  const tableBelow = (heading: string) => settings.split(`# ${heading}\n`)[1]!.split('\n#')[0]!;
+  /** Puts the table of a set of settings in place of the link to it. */
+  const withSets = (section: string) =>
+    section
+      .replace('all [node settings](settings.md#nodes)', tableBelow('Nodes'))
+      .replace('(settings.md#connection-settings)', tableBelow('Connection settings'));
   const data = new Set<string>();
   for (const { name, topic, options } of await commandTable.all()) {
     if (topic !== undefined) {
@@ -29,9 +36,11 @@ test('the reference has every command of dkvs with all its flags', async () => {
     }
     const section = sections.find((text) => text.startsWith(`dkvs ${name}\n`));
     assert.ok(section !== undefined, name);
-    for (const option of options) assert.match(section, new RegExp(`\`--${option.name}[ \`[]`));
+    // At the start of a row or a link: a mention in a sentence doesn't count.
+    for (const option of options)
+      assert.match(withSets(section), new RegExp(`(^\\| |\\[)\`--${option.name}[ \`[]`, 'm'), name);
   }
-  const [, clients] = page('docs/reference/settings.md').text.split('\n## Clients\n');
+  const [, clients] = settings.split('\n## Clients\n');
   const tables = `${clients}${sections[0]}`;
   for (const name of data) assert.match(tables, new RegExp(`\\| \`--${name}[ \`[]`));
 });
@@ -42,12 +51,18 @@ test('the reference of STATUS has the fields of a real reply, also the nested on
   const client = world.client(world.elect());
   client.ask('SET', 'a', '1');
   const status = JSON.parse(client.ask('STATUS').slice(1));
-  const [top, ...objects] = page('docs/reference/status.md').text.split(/^### /m);
+  const { text: reference } = page('docs/reference/status.md');
+  const [top, ...objects] = reference.split(/^### /m);
   const namesIn = (text: string) => [...text.matchAll(/^\| `(\w+)`/gm)].map(([, name]) => name!);
   assert.deepEqual(namesIn(top!).sort(), Object.keys(status).sort());
   const compare = (name: string, value: unknown): void => {
     if (typeof value !== 'object' || value === null) return;
-    const documented = namesIn(objects.find((text) => text.startsWith(`${name}\n`)) ?? '');
+    const link = new RegExp(`^\\| \`${name}\` \\| \\[object\\]\\(#(\\w+)`, 'm').exec(
+      reference,
+    )?.[1];
+    const documented = namesIn(
+      objects.find((text) => text.toLowerCase().startsWith(`${link}\n`)) ?? '',
+    );
     for (const [field, inner] of Object.entries(value)) {
       assert.ok(Array.isArray(value) || documented.includes(field), `${name}.${field}`);
       compare(Array.isArray(value) ? name : field, inner);
