@@ -7,6 +7,7 @@ import { Answer, type PendingCall } from './calls/answer.ts';
 import { BlockingCalls } from './calls/blocking-calls.ts';
 import type { CallOptions } from './calls/call-plan.ts';
 import { Calls } from './calls/calls.ts';
+import { Chains } from './calls/chains.ts';
 import { KeyOrder } from './calls/key-order.ts';
 import { WaitingLines } from './calls/waiting-lines.ts';
 import {
@@ -137,7 +138,8 @@ export class Client {
     const seeds = options.nodes.map(addressOf);
     this.nodes = new Nodes(this.transport, this.attemptMs, seeds, this.sessions);
     this.calls = new Calls(this.transport, this.nodes, this.attemptMs);
-    this.order = new KeyOrder(transport.clock, this.calls);
+    const chains = this.sessions && new Chains(transport.clock, this.nodes, this.sessions);
+    this.order = new KeyOrder(transport.clock, this.calls, chains);
     const lines = new WaitingLines(this.transport, this.nodes);
     this.blocking = new BlockingCalls(transport.clock, this.calls, lines, this.sessions);
   }
@@ -417,9 +419,13 @@ export class Client {
     if (hasPriority)
       return this.calls.search(request, { ...options, hasPriority }, deadlineAtMs, recipient, null);
     if (kind !== 'read' && recipient instanceof Answer) this.lastWrite = recipient;
+    if (typeof orderedAs === 'string') {
+      const strict = { ...options, isStrict: true };
+      return this.order.begin([orderedAs], request, strict, deadlineAtMs, recipient);
+    }
     const isOrdered =
       only === null && orderedAs !== null && !(request instanceof Read && request.isStale);
-    const keys = typeof orderedAs === 'string' ? [orderedAs] : isOrdered ? keysOf(name, args) : [];
+    const keys = isOrdered ? keysOf(name, args) : [];
     return keys.length === 0
       ? this.calls.begin(request, options, deadlineAtMs, recipient)
       : this.order.begin(keys, request, options, deadlineAtMs, recipient);
@@ -436,6 +442,7 @@ export class Client {
       timeoutFromSendMs: this.hasPatience ? deadlineMs : undefined,
       attemptMs: this.attemptMs,
       hasPriority: false,
+      isStrict: false,
     };
   }
 }

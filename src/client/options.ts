@@ -80,8 +80,8 @@ export interface OwnCommandOptions extends CommandOptions {
   readonly isPersistent?: boolean;
   /** Says that the bytes of the arguments never change, so that they needn't be copied. */
   readonly ownsBytes?: boolean;
-  /** Keeps the command in order with the others that have this name, as if that were their only key.
-   *  With null, it keeps no order. */
+  /** Keeps the command in order with the others that have this name, as if that were their only key,
+   *  and never lets it overtake one of them. With null, it keeps no order. */
   readonly orderedAs?: string | null;
   /** Called with the command's call when it has begun, and with null when it has ended. */
   readonly onPending?: (call: PendingCall | null) => void;

@@ -32,7 +32,7 @@ export interface Recipient {
 /** The place of a command among the others on its keys (calls/key-order.ts). */
 export interface QueuePosition {
   /** Whether a retry could change the order, because other commands come before this one or were sent
-   *  after it. */
+   *  after it, or because it is in a chain. */
   readonly hasOthers: boolean;
   /** Whether a command on one of the same keys has to be retried, so that nothing may follow this one
    *  yet. */

@@ -259,6 +259,7 @@ describe('a command that has to be retried', () => {
     const cluster = new FakeCluster();
     const node = cluster.node(1, (args, time) => {
       if (args[1] === 'OPEN') return `$32\r\n${SESSION}\r\n`;
+      if (args[0] === 'ONCE' && args[1] !== SESSION) return '-NOSESSION it keeps no order\r\n';
       if (args[0] === 'STATUS' || args.includes('first')) return leads(args, time);
       return script((args[0] === 'ONCE' ? args.slice(5) : args).join(' '), Number(args[2]));
     });
@@ -319,7 +320,7 @@ describe('a command that has to be retried', () => {
     ['is refused', '-TRYAGAIN the rest of the log is kept for deletes\r\n'],
     ['loses a reply that no session would store', reset],
   ] as const) {
-    test(`holds back the next write if it is a read that ${mishap}`, async () => {
+    test(`holds back the next write without a chain, if it is a read that ${mishap}`, async () => {
       let reads = 0;
       const { received, run } = await scripted((words, sequence) => {
         if (words === 'GET k' && ++reads === 2) return reply;
@@ -401,7 +402,7 @@ test('a waiting command is checked once when another one ends, however many keys
     },
   };
   const calls = { begin: (...args: unknown[]) => started.push(args[3] as OrderedCall) };
-  const order = new KeyOrder(clock as never, calls as never);
+  const order = new KeyOrder(clock as never, calls as never, null);
   const begin = (keys: readonly string[]) =>
     order.begin(keys, {} as never, { isRead: false } as never, 1000, { ended() {} });
   const keys = Array.from({ length: 1000 }, (_, i) => `k${i}`);

@@ -15,13 +15,14 @@ import { isDotCommand, isLeaving, runDotCommand } from './dot-commands.ts';
 import type { Session } from './session.ts';
 
 /*
- * Consecutive reads go out in *waves*: they are sent together (pipeline.ts), and the next wave waits
- * until their replies are written. Every other line runs alone, so each line can be retried in its
- * place. The first wave has one line.
+ * Reads, and writes with short replies, go out in *waves*: they are sent together (pipeline.ts), and the
+ * next wave waits until their replies are written. Every other line runs alone. The first wave has one line.
  */
 
+/** This many lines may still run after Ctrl-C, or after the output has closed. */
+const WAVE_LINES_MAX = 256;
 /** Any read can have a long reply, whatever came before, so only this limit bounds the memory. */
-const WAVE_LINES_MAX = 8;
+const WAVE_READS_MAX = 8;
 /** The next wave is sized for replies of this length together. */
 const WAVE_OUTPUT_BYTES = 512 * 1024;
 
@@ -73,6 +74,7 @@ class Batch {
   private readonly io: Io;
   private readonly interruption: Interruption;
   private wave: Sent[] = [];
+  private waveReads = 0;
   private waveLinesMax = 1;
   /** The replies of this turn of the event loop, which are written together. */
   private output: Uint8Array[] = [];
@@ -102,8 +104,10 @@ class Batch {
     for (const line of lines) {
       const { bytes, number } = line;
       const words = splitInline(bytes, shortLived(bytes.length));
-      const joinsWave = words !== null && (words.length === 0 || session.mayPipeline(words));
-      if (!joinsWave || this.wave.length >= this.waveLinesMax) await this.endWave();
+      const kind =
+        words === null ? null : words.length === 0 ? 'blank' : session.pipelinedKindOf(words);
+      const isFull = this.wave.length >= this.waveLinesMax || this.waveReads >= WAVE_READS_MAX;
+      if (kind === null || isFull) await this.endWave();
       if (interruption.signal.aborted) {
         this.note(ExitCode.Other);
         return false;
@@ -114,9 +118,10 @@ class Batch {
         return false;
       }
       checkIsCommandLine(bytes, number);
-      if (!joinsWave) {
+      if (words === null || kind === null) {
         if (!(await this.runAlone(line, words))) return false;
-      } else if (words.length > 0) this.wave.push(this.send(number, words));
+      } else if (kind !== 'blank') this.wave.push(this.send(number, words));
+      if (kind === 'read') this.waveReads++;
     }
     return true;
   }
@@ -166,6 +171,7 @@ class Batch {
     const { wave } = this;
     if (wave.length === 0) return;
     this.wave = [];
+    this.waveReads = 0;
     let bytes = 1;
     let isServed = true;
     for (const sent of wave) {
@@ -175,7 +181,7 @@ class Batch {
       if (code === ExitCode.Unavailable || code === ExitCode.Unknown) isServed = false;
     }
     const fitting = Math.ceil((wave.length * WAVE_OUTPUT_BYTES) / bytes);
-    this.waveLinesMax = isServed ? Math.min(fitting, WAVE_LINES_MAX) : 1;
+    this.waveLinesMax = isServed ? Math.min(fitting, 2 * this.waveLinesMax, WAVE_LINES_MAX) : 1;
     await this.flush();
   }
 

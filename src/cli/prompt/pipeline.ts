@@ -4,12 +4,10 @@ import type { Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 
 /**
- * Sends reads without waiting for earlier replies, and treats them as if each had waited. All run in the
- * order of their calls, whatever their keys. A read's timeout begins when the earlier ones have ended, so
- * an outage fails one per timeout, and not all that are in flight.
- *
- * It is not for writes. A node may refuse one command and apply the next, and then the first can't be
- * retried in its place.
+ * Sends commands without waiting for earlier replies, and treats them as if each had waited. All run in the
+ * order of their calls, whatever their keys, and no write overtakes a command that is refused for a moment.
+ * A command's timeout begins when the earlier ones have ended, so an outage fails one per timeout, and not
+ * all that are in flight.
  */
 export class Pipeline {
   private readonly client: Client;
@@ -45,7 +43,10 @@ export class Pipeline {
   private ended(call: PendingCall): void {
     this.calls.delete(call);
     this.dueAtMs = this.client.transport.clock.now() + this.timeoutMs;
-    if (this.calls.size > 0) this.watch();
+    const [oldest] = this.calls;
+    // A write that knows its deadline avoids an unknown outcome at a node without a leader.
+    oldest?.endBy?.(this.dueAtMs);
+    if (oldest !== undefined) this.watch();
     else {
       this.timer?.cancel();
       this.timer = null;

@@ -8,6 +8,7 @@ import { BlockingRequest } from '../../client/requests/blocking.ts';
 import { kindOf } from '../../client/requests/known-commands.ts';
 import { flushAfterRefusedSelect } from '../../kv/commands/errors.ts';
 import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { hasShortReply } from '../../protocol/commands/short-replies.ts';
 import { isUnknownCommand, notAnInteger } from '../../protocol/errors.ts';
 import { parseReadLevel, type ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
@@ -21,6 +22,9 @@ import { SubscriberCounts } from '../subscriber-counts.ts';
 import { commandNames } from './completion.ts';
 import { Pipeline } from './pipeline.ts';
 import { TypedTransaction } from './typed-transaction.ts';
+
+/** A read that doesn't wait, or a write with a short reply. */
+type PlainKind = 'read' | 'write';
 
 /** The state of a prompt: the connection to a cluster, and the format of replies. */
 export class Session {
@@ -87,16 +91,19 @@ export class Session {
     this.transaction = new TypedTransaction();
   }
 
-  /** Whether a command may run together with the others for which this is true. */
-  mayPipeline(words: readonly Uint8Array[]): boolean {
-    if (this.isTimed || this.reads === 'stale') return false;
-    return this.isPlainRead(utf8Decode(words[0]!).toLowerCase(), words);
+  /** The kind of a command that may run together with others; null if it must run alone. */
+  pipelinedKindOf(words: readonly Uint8Array[]): PlainKind | null {
+    if (this.isTimed) return null;
+    const kind = this.plainKindOf(utf8Decode(words[0]!).toLowerCase(), words);
+    return kind === 'read' && this.reads === 'stale' ? null : kind;
   }
 
-  /** Whether a command only reads keys, and doesn't wait. @param name in lower case */
-  private isPlainRead(name: string, words: readonly Argument[]): boolean {
-    if (kindOf(name) !== 'read') return false;
-    return BlockingRequest.of(name, words, this.client.transport.clock) === null;
+  /** @param name in lower case */
+  private plainKindOf(name: string, words: readonly Uint8Array[]): PlainKind | null {
+    // PUBLISH first asks for the number of subscribers.
+    if (kindOf(name) !== 'read')
+      return name !== 'publish' && hasShortReply(name, words) ? 'write' : null;
+    return BlockingRequest.of(name, words, this.client.transport.clock) === null ? 'read' : null;
   }
 
   /**
@@ -114,7 +121,7 @@ export class Session {
         this.transaction.refuse(flushAfterRefusedSelect.text);
       const answer = this.transaction.take(this.client, request, options);
       if (answer !== null) return await answer;
-      if (this.isPlainRead(lower, request))
+      if (this.plainKindOf(lower, words) !== null)
         return await this.pipeline.command(request, { ...options, reads: this.reads });
       const isLogin = lower === 'auth' && [2, 3].includes(request.length);
       if (isLogin) return await this.logIn(request, options);

@@ -28,6 +28,8 @@ const OUTCOMES = {
 
 /** A command that has begun. */
 export interface PendingCall {
+  /** Shortens the deadline of a command that waits for earlier ones, from its next start on. */
+  endBy?(atMs: number): void;
   /** The node that has decided the outcome, if one has. */
   readonly node: Address | null;
   /** False if giving up now means that nothing is applied; undefined if the call can't tell. */

@@ -24,6 +24,8 @@ export interface CallOptions {
   readonly attemptMs: number;
   /** Whether the command bypasses the others (nodes/priority-connection.ts). */
   readonly hasPriority: boolean;
+  /** Whether a write would rather wait than risk overtaking an earlier command that is refused. */
+  readonly isStrict: boolean;
 }
 
 /** Everything about a `Call` that never changes. */

@@ -14,6 +14,7 @@ import type { NodeError } from '../nodes/findings.ts';
 import type { KnownNode } from '../nodes/known-node.ts';
 import { ASK_HEALTH, ASK_WAY, hasLeaderIn } from '../nodes/node-state.ts';
 import type { Outcome } from '../outcome.ts';
+import { ChainedCommand } from '../requests/chain.ts';
 import { Read } from '../requests/read.ts';
 import { OPEN_SESSION, type SessionRefusal, sessionRefusal, Write } from '../requests/write.ts';
 import { type CallPlan, leavesBusyNode } from './call-plan.ts';
@@ -122,7 +123,9 @@ export class Call {
   }
 
   get mayBeApplied(): boolean {
-    return !this.plan.options.isRead && this.tries.mayHaveRun;
+    const { options, request } = this.plan;
+    if (request instanceof ChainedCommand && request.isAfterGap) return false;
+    return !options.isRead && this.tries.mayHaveRun;
   }
 
   /** Whether the command may be sent again after a copy of it may have been applied. */
@@ -429,7 +432,7 @@ export class Call {
       this.tries.isDoubtful = false;
       this.finish(write.onlyQueriesOutcome ? 'requeue' : { kind: 'unavailable', reason: text });
     } else if (!this.mayBeApplied && refusal !== 'forgotten') {
-      write.restart(refusal === 'lost', text);
+      if (!(write instanceof ChainedCommand)) write.restart(refusal === 'lost', text);
       this.askAnew();
     } else if (refusal === 'unsupported') this.askNext('pause');
     else this.finish({ kind: 'unknown', reason: text });

@@ -4,6 +4,7 @@ import type { ClientRequest, Connection } from '../nodes/connection.ts';
 import { whyUnavailable } from '../nodes/findings.ts';
 import type { Nodes } from '../nodes/nodes.ts';
 import type { Outcome, Recipient } from '../outcome.ts';
+import { ChainedCommand } from '../requests/chain.ts';
 import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
@@ -150,6 +151,7 @@ export class Calls {
     const { position = null } = recipient;
     const done = (outcome: Outcome | 'requeue') => {
       this.searching.delete(call);
+      if (outcome === 'requeue' && request instanceof ChainedCommand) request.leaveGap();
       if (request instanceof Write) request.end();
       if (!this.isConnected) this.scouted(outcome !== 'requeue' && outcome.kind === 'reply');
       if (outcome === 'requeue') position!.requeue();
@@ -189,6 +191,10 @@ export class Calls {
     if (request instanceof Write && request.needsSession) return null;
     const isForAnyNode = request instanceof Read && request.isForAnyNode;
     return isForAnyNode ? this.nodes.readers.next() : this.nodes.leaderConnection();
+  }
+
+  leaderConnection(): Connection | null {
+    return this.nodes.leaderConnection();
   }
 
   private lookIn(delayMs: number): Timer {

@@ -1,12 +1,16 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
+import { sizeOfWords } from '../../protocol/resp/request-writer.ts';
 import type { Address } from '../address.ts';
-import type { ClientRequest, Connection } from '../nodes/connection.ts';
+import { type ClientRequest, type Connection, textBytes } from '../nodes/connection.ts';
 import type { Outcome, QueuePosition, Recipient } from '../outcome.ts';
+import type { ChainedCommand } from '../requests/chain.ts';
+import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Call } from './call.ts';
 import type { CallOptions } from './call-plan.ts';
 import type { Calls } from './calls.ts';
+import { CHAINED_BYTES_MAX, type Chains } from './chains.ts';
 import { DirectCall } from './direct-call.ts';
 import { LeaderlessNodes } from './leaderless-nodes.ts';
 
@@ -16,8 +20,11 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
  * Each key with pending commands has a queue. A node runs the commands of a connection in their order,
  * so a command is sent at once if it can follow its predecessor on the same connection. Otherwise it
  * waits here until the predecessor has ended. A write never follows a read: if the reply to the read
- * were lost, a retry would see the write. A session is no help, because it may refuse the read and
- * apply the write, or drop a long reply.
+ * were lost, a retry would see the write.
+ *
+ * Reads and writes by turns would thus need a round trip for each pair. So they go in a *chain*
+ * (requests/chain.ts), where the cluster keeps their order. Only a chained write follows a chained command,
+ * and a chained command follows no other, so a chain never overtakes anything.
  *
  * Only a retry can break the order. So a command with others before it, or in flight after it, is never
  * retried at once. It *interrupts* the queue and is requeued to wait here. A write that may have been
@@ -29,6 +36,10 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
 
 const OVERTAKEN = 'it had to be retried, but a later command for the same key was applied first';
 const LATE = 'an earlier command for the same key did not end in time';
+
+/** A chain looks this many commands ahead for a write. The log entries of a longer run of reads would cost
+ *  more than the round trip that they save. */
+const LOOK_AHEAD = 16;
 
 /** The pending commands of one key, oldest first. */
 class KeyQueue {
@@ -49,6 +60,8 @@ class KeyQueue {
   leaderless: LeaderlessNodes | null = null;
   /** Resolved when the last command has ended; null if nothing waits for that. */
   emptied: PromiseWithResolvers<void> | null = null;
+  /** The length of the reply to the last read that other commands came after. */
+  readBytes: number = Number.POSITIVE_INFINITY;
 
   constructor(key: string) {
     this.key = key;
@@ -74,6 +87,12 @@ export class OrderedCall implements Recipient, QueuePosition {
   links: readonly Link[] = [];
   /** The call that carries the command to the cluster; null while the command is queued. */
   running: Call | DirectCall | null = null;
+  /** What is sent in place of `request` while the command runs in a chain; otherwise null. */
+  chained: ChainedCommand | null = null;
+  /** The room that the command has in its chain. */
+  chainBytes = 0;
+  /** The outcome of a read in a chain, if that wasn't its result. It counts if the read can't run again. */
+  failure: Outcome | null = null;
   /** Whether the command was sent before its predecessor had ended. */
   hasFollowed = false;
   /** Whether the command is already listed among those that may be free to start. */
@@ -106,11 +125,15 @@ export class OrderedCall implements Recipient, QueuePosition {
   }
 
   get mayBeApplied(): boolean {
-    return this.running?.mayBeApplied ?? false;
+    return !this.options.isRead && (this.running?.mayBeApplied ?? false);
   }
 
   hurry(): void {
     if (!this.hasOthers) this.running?.hurry();
+  }
+
+  endBy(atMs: number): void {
+    this.deadlineAtMs = Math.min(this.deadlineAtMs, atMs);
   }
 
   /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
@@ -135,6 +158,7 @@ export class OrderedCall implements Recipient, QueuePosition {
   }
 
   get hasOthers(): boolean {
+    if (this.chained !== null) return true;
     return !this.isFirst || this.isOvertaken || this.links.some(({ queue }) => queue.running > 1);
   }
 
@@ -165,6 +189,8 @@ export class OrderedCall implements Recipient, QueuePosition {
 export class KeyOrder {
   private readonly clock: Clock;
   private readonly calls: Calls;
+  /** Null if the client has no sessions. */
+  private readonly chains: Chains | null;
   private readonly queues = new Map<string, KeyQueue>();
   private readonly waiting = new Set<OrderedCall>();
   /**
@@ -177,7 +203,8 @@ export class KeyOrder {
   private closeReason: string | null = null;
   private lastNumber = 0;
 
-  constructor(clock: Clock, calls: Calls) {
+  constructor(clock: Clock, calls: Calls, chains: Chains | null) {
+    this.chains = chains;
     this.clock = clock;
     this.calls = calls;
   }
@@ -233,15 +260,20 @@ export class KeyOrder {
   /** Called when the running call of a command has ended. */
   ended(call: OrderedCall, outcome: Outcome): void {
     const isAnswer = outcome.kind === 'reply' || outcome.kind === 'refused';
-    // A read that ran before the retry of an earlier command has to run again.
-    const isEarly =
-      isAnswer && call.options.isRead && call.hasFollowed && (!call.isFirst || call.isInterrupted);
-    if (isEarly) {
-      this.requeue(call);
-      return;
+    const hasRun = outcome.kind === 'reply' || (isAnswer && outcome.isResult === true);
+    if (call.options.isRead) {
+      // A read that ran before the retry of an earlier command has to run again.
+      const isEarly = isAnswer && call.hasFollowed && (!call.isFirst || call.isInterrupted);
+      // A read may succeed without the log that has refused it.
+      if (call.chained !== null && outcome.kind === 'refused') call.failure = outcome;
+      if (call.chained === null ? isEarly : !hasRun) {
+        this.requeue(call);
+        return;
+      }
+      if (isAnswer) noteReadBytes(call, outcome);
     }
-    stopRunning(call);
-    if (isAnswer) this.noteAnswer(call, outcome.kind === 'reply' || outcome.isResult === true);
+    this.stopRunning(call, !isAnswer);
+    if (isAnswer) this.noteAnswer(call, hasRun);
     this.finish(call, outcome);
   }
 
@@ -281,9 +313,10 @@ export class KeyOrder {
     if (isInterrupted && links.some(({ queue }) => queue.isInterrupted && queue.running > 0)) {
       return false;
     }
+    if (!isInterrupted && this.startInChain(call)) return true;
     let connection: Connection | null = null;
     if (!isFirst) {
-      connection = isInterrupted ? null : connectionBefore(call);
+      connection = isInterrupted ? null : connectionBefore(call, false);
       if (connection === null || !calls.mayUse(connection, request, options)) return false;
     } else if (!isInterrupted && options.route === 'leader' && links.some(({ next }) => next)) {
       connection = calls.connectionFor(request);
@@ -297,6 +330,35 @@ export class KeyOrder {
           ? calls.search(request, options, deadlineAtMs, call, null)
           : calls.begin(request, options, deadlineAtMs, call);
     return true;
+  }
+
+  /** @returns false if a chain is no use to the command, or can't take it */
+  private startInChain(call: OrderedCall): boolean {
+    const { calls, chains } = this;
+    const { deadlineAtMs, isFirst, links, options, request } = call;
+    if (chains === null || !gainsFromChain(call)) return false;
+    if (!(request instanceof Write || (request instanceof Read && !request.isStale))) return false;
+    const connection = calls.leaderConnection();
+    if (connection === null || !(isFirst || connection === connectionBefore(call, true)))
+      return false;
+    let bytes = sizeOfWords(request.args);
+    if (options.isRead) for (const { queue } of links) bytes += queue.readBytes;
+    call.chained = chains.add(connection, request.args, bytes);
+    if (call.chained === null) return false;
+    call.chainBytes = bytes;
+    for (const { queue } of links) queue.running++;
+    const asWrite = options.isRead ? { ...options, isRead: false } : options;
+    call.running = calls.beginAt(connection, call.chained, asWrite, deadlineAtMs, call);
+    return true;
+  }
+
+  private stopRunning(call: OrderedCall, hasFailed: boolean): void {
+    for (const { queue } of call.links) {
+      assert(queue.running > 0, () => 'a command has ended that was not running');
+      queue.running--;
+    }
+    if (call.chained !== null) this.chains!.ended(call.chained, call.chainBytes, hasFailed);
+    call.chained = null;
   }
 
   private wait(call: OrderedCall): void {
@@ -325,7 +387,7 @@ export class KeyOrder {
 
   /** Puts a command that had no effect back into its queues. */
   requeue(call: OrderedCall): void {
-    stopRunning(call);
+    this.stopRunning(call, true);
     const reason = call.abortReason ?? this.closeReason;
     if (reason !== null) {
       this.finish(call, { kind: 'unavailable', reason });
@@ -384,10 +446,12 @@ export class KeyOrder {
     } finally {
       this.isAdvancing = false;
     }
+    this.chains?.releaseIfIdle();
   }
 
   private resume(call: OrderedCall): void {
-    if (call.isOvertaken) this.refuse(call, { kind: 'unavailable', reason: OVERTAKEN });
+    if (call.isOvertaken)
+      this.refuse(call, call.failure ?? { kind: 'unavailable', reason: OVERTAKEN });
     else if (!this.expire(call) && this.start(call)) {
       this.endWait(call);
       for (const { next } of call.links) if (next !== null) this.consider(next.call);
@@ -395,22 +459,39 @@ export class KeyOrder {
   }
 }
 
-function stopRunning({ links }: OrderedCall): void {
-  for (const { queue } of links) {
-    assert(queue.running > 0, () => 'a command has ended that was not running');
-    queue.running--;
+function noteReadBytes({ links }: OrderedCall, outcome: Outcome): void {
+  let bytes: number | undefined;
+  for (const { next, queue } of links)
+    if (next !== null)
+      queue.readBytes = bytes ??= outcome.kind === 'reply' ? textBytes(outcome.value) : 0;
+}
+
+/** Whether the command, or a write soon after it, would have to wait without a chain. */
+function gainsFromChain({ links, options }: OrderedCall): boolean {
+  for (const { next, previous, queue } of links) {
+    if (!options.isRead && previous !== null && previous.call.chained !== null) return true;
+    let holdsBack = options.isRead || options.isStrict;
+    let left = LOOK_AHEAD;
+    for (let link = next; link !== null && left > 0; link = link.next, left--) {
+      const { isRead } = link.call.options;
+      if (!isRead && holdsBack) return true;
+      if (isRead && queue.readBytes > CHAINED_BYTES_MAX) break;
+      holdsBack ||= isRead;
+    }
   }
+  return false;
 }
 
 /** The connection that has all predecessors of a command, if it may follow them; otherwise null. */
-function connectionBefore({ links, options }: OrderedCall): Connection | null {
+function connectionBefore({ links, options }: OrderedCall, isChained: boolean): Connection | null {
   let found: Connection | null = null;
   for (const { previous } of links) {
     if (previous === null) continue;
-    const { options: before, running } = previous.call;
+    const { chained, options: before, running } = previous.call;
     const connection = running instanceof DirectCall ? running.pendingAt : null;
     if (connection === null || (found ?? connection) !== connection) return null;
-    if (before.isRead && !options.isRead) return null;
+    const holdsBack = before.isRead || chained !== null || options.isStrict;
+    if (isChained ? chained === null : holdsBack && !options.isRead) return null;
     found = connection;
   }
   return found;

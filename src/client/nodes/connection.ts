@@ -111,7 +111,7 @@ const wordsOf = ({ request }: Attempt): RequestWords | Uint8Array =>
   request instanceof Uint8Array ? request : request.words();
 
 /** Estimates the bytes that a reply uses in the session, in addition to `SHORT_REPLY_BYTES`. */
-function textBytes(value: RespValue): number {
+export function textBytes(value: RespValue): number {
   if (value.kind === 'bulk') return value.bytes.length;
   if (value.kind === 'array')
     return value.items.reduce((sum, item) => sum + 9 + textBytes(item), 0);

@@ -130,7 +130,8 @@ export class Write {
   readonly sessions: Sessions;
   readonly args: readonly Argument[];
   private session: Session | null = null;
-  private sequence = 0;
+  /** 0 until the write is first sent. */
+  protected sequence = 0;
   private restarts = 0;
   /** The sequence number up to which all writes of the session had ended when this one was first sent. */
   private acknowledged = 0;
@@ -159,16 +160,24 @@ export class Write {
     const { acknowledged, args, sequence, session } = this;
     if (session === null) return args;
     if (this.onlyQueriesOutcome)
-      return ['ONCE', session.id, `${sequence}`, 'ACK', `${session.acknowledged}`];
+      return ['ONCE', session.id, `${sequence}`, 'ACK', `${this.acknowledgedIn(session)}`];
     return ['ONCE', session.id, `${sequence}`, 'ACK', `${acknowledged}`, ...args];
   }
 
   private place(): void {
     this.isPlaced = true;
-    this.session = this.sessions.use();
+    this.session = this.chooseSession();
     if (this.session === null) return;
     this.sequence = this.session.begin();
-    this.acknowledged = this.session.acknowledged;
+    this.acknowledged = this.acknowledgedIn(this.session);
+  }
+
+  protected chooseSession(): Session | null {
+    return this.sessions.use();
+  }
+
+  protected acknowledgedIn(session: Session): number {
+    return session.acknowledged;
   }
 
   /** Prepares the write to start anew after the cluster has refused its session. No copy of the write may

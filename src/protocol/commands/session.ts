@@ -84,8 +84,8 @@ export const sessionCommands = defineConnectionCommands([
     syntax: 'CLIENT CAPA capability [capability ...]',
     remark:
       'Valkey has it too. [Errors](errors.md#clients-of-your-own) explains the capabilities ' +
-      '`redirect`, `forward`, `results` and `details`. Returns `OK`, also for a capability that ' +
-      "the node doesn't know.",
+      '`redirect`, `forward`, `results`, `details` and `busy`. Returns `OK`, also for a capability ' +
+      "that the node doesn't know.",
   },
   {
     ...session,

@@ -4,9 +4,11 @@ import { runBatch } from '../../../src/cli/prompt/batch.ts';
 import { Pipeline } from '../../../src/cli/prompt/pipeline.ts';
 import { Session } from '../../../src/cli/prompt/session.ts';
 import { Client } from '../../../src/client/client.ts';
+import { Write } from '../../../src/client/requests/write.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from '../../client/database/one-node.ts';
 import { FakeCluster, leads, reset, type Script } from '../../client/fake-cluster.ts';
+import { refuseAtRandom } from '../../client/refuse-at-random.ts';
 import { WorldClient } from '../../client/world-client.ts';
 import { show, World } from '../../replica/world.ts';
 import { seeds } from '../../seeds.ts';
@@ -53,6 +55,48 @@ describe('a pipeline', { skip: slow }, () => {
     }
   });
 
+  test('applies every write once and in order, when some are refused and the leader fails', async (t) => {
+    for (const seed of seeds(12)) {
+      const { world, library, ends, send, run } = start(seed);
+      const { random } = world.scheduler;
+      const refusals = refuseAtRandom(t, () => random.chance(0.01), Write);
+      for (let i = 0; i < 200; i++) send(`RPUSH list ${i}`);
+      for (const awaited = random.below(150); ends[awaited] === 'pending';) await run(0.5);
+      if (seed % 2 === 0) world.kill(world.leader!);
+      else world.network.resetAll('library');
+      for (let i = 0; i < 20 && ends.includes('pending'); i++) await run(TIMEOUT_MS / 4);
+      refusals.restore();
+      assert.deepEqual(
+        ends,
+        ends.map((_, i) => `:${i + 1}`),
+        `seed ${seed}`,
+      );
+      assert.equal(library.ask('LLEN', 'list'), ':200');
+    }
+  });
+
+  test('needs few round trips for many writes', async () => {
+    const { world, ends, send, run } = start(3);
+    const timeOf = async (count: number) => {
+      const sinceMs = world.scheduler.nowMs;
+      for (let i = 0; i < count; i++) send(`SET k${i} ${i}`);
+      while (ends.includes('pending')) await run(0.2);
+      return world.scheduler.nowMs - sinceMs;
+    };
+    let serialMs = 0;
+    for (let i = 0; i < 20; i++) serialMs += await timeOf(1);
+    assert.ok((await timeOf(200)) < serialMs);
+  });
+
+  test('knows that the writes of an outage without a leader were not applied', async () => {
+    const { world, ends, send, run } = start(4);
+    for (const follower of world.followers) world.kill(follower);
+    await run(3000);
+    for (let i = 0; i < 4; i++) send(`SET k ${i}`);
+    await run(4.1 * TIMEOUT_MS);
+    assert.deepEqual(ends, Array(4).fill('UnavailableError'));
+  });
+
   test('loses one command for each timeout that an outage lasts', async () => {
     const { world, ends, send, run } = start(1);
     for (const { host } of world.members) world.network.cut(host, 'library');
@@ -90,7 +134,7 @@ function ioWithInput(lines: readonly string[]): FakeIo {
   return Object.defineProperty(io, 'input', { value: { chunks } });
 }
 
-describe('commands that are piped into a scripted node', () => {
+describe('commands that are piped into a scripted node without ordered sessions', () => {
   const BY_TURNS = Array.from({ length: 6 }, (_, i) => [`SET a ${i}`, 'GET a']).flat();
 
   /** @param script gets a command without its session; nothing, if the client asks for an outcome */
@@ -98,6 +142,7 @@ describe('commands that are piped into a scripted node', () => {
     const cluster = new FakeCluster();
     cluster.node(1, (args, time) => {
       if (args[1] === 'OPEN') return `$32\r\n${'0'.repeat(32)}\r\n`;
+      if (args[0] === 'ONCE' && /[^0]/.test(args[1]!)) return '-NOSESSION it keeps no order\r\n';
       if (args[0] === 'STATUS') return leads(args, time);
       return script((args[0] === 'ONCE' ? args.slice(5) : args).join(' '));
     });

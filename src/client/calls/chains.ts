@@ -1,0 +1,89 @@
+import { byteString } from '../../base/bytes/bytes.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Connection } from '../nodes/connection.ts';
+import type { Nodes } from '../nodes/nodes.ts';
+import type { Argument } from '../requests/argument.ts';
+import { Chain, ChainedCommand } from '../requests/chain.ts';
+import { OPEN_SESSION, type Sessions } from '../requests/write.ts';
+
+/** The commands in flight and their expected replies take at most a quarter of an ordered session's room. */
+const IN_FLIGHT_BYTES_MAX = 256 * 1024;
+/** For a longer command or reply, the copy in the session would cost more than the round trip. */
+export const CHAINED_BYTES_MAX = 32 * 1024;
+/** Each failure wastes the commands in flight and a session, so the pause after it doubles. */
+const PAUSE_MIN_MS = 50;
+const PAUSE_MAX_MS = 60_000;
+
+/**
+ * Provides a client's chain (requests/chain.ts). A chain only saves round trips. So it is opened when it is
+ * first wanted, and dropped after any failure, and meanwhile commands wait for each other instead.
+ */
+export class Chains {
+  private readonly clock: Clock;
+  private readonly nodes: Nodes;
+  private readonly sessions: Sessions;
+  private current: Chain | null = null;
+  /** No chain is opened before this time; Infinity while one is being opened. */
+  private openAtMs = Number.NEGATIVE_INFINITY;
+  private pauseMs = PAUSE_MIN_MS;
+  private inFlightBytes = 0;
+  /** The chain whose command has ended last, until it is released. */
+  private used: Chain | null = null;
+
+  constructor(clock: Clock, nodes: Nodes, sessions: Sessions) {
+    this.clock = clock;
+    this.nodes = nodes;
+    this.sessions = sessions;
+  }
+
+  /**
+   * Makes the next command of the chain. Call `ended` for it.
+   * @param bytes of the command and its expected reply
+   * @returns null if there is no chain or no room
+   */
+  add(connection: Connection, args: readonly Argument[], bytes: number): ChainedCommand | null {
+    if (bytes > CHAINED_BYTES_MAX || this.inFlightBytes + bytes > IN_FLIGHT_BYTES_MAX) return null;
+    const { current } = this;
+    const nowMs = this.clock.now();
+    if (current === null || !current.session.isUsable(nowMs)) {
+      if (nowMs >= this.openAtMs) this.open(connection);
+      return null;
+    }
+    current.session.usedAtMs = nowMs;
+    this.inFlightBytes += bytes;
+    return new ChainedCommand(this.sessions, current, args);
+  }
+
+  ended({ chain }: ChainedCommand, bytes: number, hasFailed: boolean): void {
+    this.inFlightBytes -= bytes;
+    this.used = chain;
+    if (hasFailed && chain === this.current) this.pause();
+  }
+
+  /** Frees the stored replies of an idle chain, because gateways need the same room. */
+  releaseIfIdle(): void {
+    if (this.used === null || this.inFlightBytes > 0) return;
+    const request = this.used.release();
+    this.used = null;
+    if (request !== null) this.nodes.leaderConnection()?.send(request, () => {});
+  }
+
+  private open(connection: Connection): void {
+    this.current = null;
+    this.openAtMs = Number.POSITIVE_INFINITY;
+    connection.send(OPEN_SESSION, (outcome) => {
+      const nowMs = this.clock.now();
+      this.openAtMs = nowMs;
+      if (outcome.kind !== 'reply' || outcome.value.kind !== 'bulk') this.pause();
+      else this.current = new Chain(byteString(outcome.value.bytes), nowMs);
+    });
+  }
+
+  private pause(): void {
+    const nowMs = this.clock.now();
+    if (nowMs > this.openAtMs + PAUSE_MAX_MS) this.pauseMs = PAUSE_MIN_MS;
+    this.current = null;
+    this.openAtMs = nowMs + this.pauseMs;
+    this.pauseMs = Math.min(2 * this.pauseMs, PAUSE_MAX_MS);
+  }
+}
