@@ -24,7 +24,7 @@ import { COSTS, type Costs } from './costs.ts';
  *  work also bounds the memory that it can take. Other bytes are cheaper (`Costs.bytesPerUnit`). */
 export const BYTES_PER_UNIT = 256;
 /** A comparison always pays for this many bytes, because it has to load them into the CPU's cache. */
-const FIRST_COMPARED_BYTES = 16;
+export const FIRST_COMPARED_BYTES = 16;
 /** Searching for an element and changing it takes as long as passing this many. */
 const PASSED_PER_CHANGE = 16;
 

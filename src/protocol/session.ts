@@ -1,17 +1,9 @@
 import { assert } from '../base/assert.ts';
-import { bytesOf } from '../base/bytes/bytes.ts';
-import { asOrderedId, formatSessionId, parseSessionId } from '../kv/sessions/session-id.ts';
 
 /** How long a sender may use a new session id for a first write. The cluster accepts it for 60 s. */
 export const NEW_ID_MS = 30_000;
 /** How long a sender relies on an idle session. The cluster forgets it after 10 minutes. */
 const IDLE_MS = 5 * 60_000;
-
-/** Turns a reply to ONCE OPEN into the id of an ordered session. The cluster refuses a malformed id. */
-export function orderedIdOf(id: string): string {
-  const bytes = parseSessionId(bytesOf(id));
-  return bytes === null ? id : formatSessionId(asOrderedId(bytes));
-}
 
 /** One session in the cluster (kv/sessions/sessions.ts). It numbers the writes of a sender. */
 export class Session {

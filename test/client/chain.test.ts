@@ -22,13 +22,28 @@ function start(seed: number, limits = { ...smallLimits, sessions: defaultLimits.
 
 const texts = (calls: readonly Called[]) => calls.map(({ text }) => text);
 
-/** Calls INCR and GET by turns. @returns the calls, and the replies that they must get */
-function pairs(client: WorldClient, key: string, count: number, from = 0) {
-  const numbers = Array.from({ length: count }, (_, i) => from + i + 1);
-  return {
-    calls: numbers.flatMap(() => [client.call('INCR', key), client.call('GET', key)]),
-    expected: numbers.flatMap((n) => [`:${n}`, `$${n}`]),
-  };
+/** An INCR with too many keys for a chain. */
+const wideIncrement = (key: string) => [
+  ...['EVAL', "return redis.call('INCR', KEYS[1])", '20', key],
+  ...Array.from({ length: 19 }, (_, i) => `${key}${i}`),
+];
+
+/**
+ * Calls INCR and GET by turns.
+ * @param wideEvery lets a wide INCR follow an ordinary one this often
+ * @returns the calls, and the replies that they must get
+ */
+function pairs(client: WorldClient, key: string, count: number, from = 0, wideEvery = Number.NaN) {
+  const calls: Called[] = [];
+  const expected: string[] = [];
+  for (let n = from + 1; n <= from + count; n++) {
+    calls.push(client.call(...(n % wideEvery === 0 ? wideIncrement(key) : ['INCR', key])));
+    expected.push(`:${n}`);
+    if ((n + 1) % wideEvery === 0) continue;
+    calls.push(client.call('GET', key));
+    expected.push(`$${n}`);
+  }
+  return { calls, expected };
 }
 
 function countChained(t: TestContext): () => number {
@@ -108,6 +123,52 @@ describe('reads and writes of one key by turns', { skip: slow }, () => {
     assert.ok(chained() > 0);
   });
 
+  test('wait for each other below feature level 16, whose sessions may drop a reply', (t) => {
+    const chained = countChained(t);
+    const world = new World(6, 3);
+    for (const node of world.nodes) node.featureLevel = 15;
+    world.startAll();
+    world.elect();
+    world.upgraded();
+    const client = new WorldClient(world, { exactlyOnce: true });
+    const { calls, expected } = pairs(client, 'n', 20);
+    client.finish();
+    assert.deepEqual([texts(calls), chained()], [expected, 0]);
+  });
+
+  for (const outageMs of [0, 4000]) {
+    test(`all succeed once through a follower, if the leader dies and ${outageMs} ms have no majority`, (t) => {
+      const chained = countChained(t);
+      for (const seed of seeds(amount(8, 24))) {
+        const world = new World(seed, 3);
+        world.follower = 'proxy';
+        world.startAll();
+        world.elect();
+        world.upgraded();
+        const [leader, follower, other] = [world.leader!, ...world.followers] as const;
+        for (const { member } of [leader, other!]) world.network.cut('library', member.host);
+        const client = new WorldClient(world, { exactlyOnce: true, nodes: [follower!.member] });
+        client.ask('SET', 'other', '1');
+        const { calls, expected } = pairs(client, 'n', 30);
+        world.until(() => calls[2 + (seed % 2)]!.text !== null);
+        world.run(world.scheduler.random.float() * 3);
+        world.kill(leader);
+        if (outageMs > 0) {
+          world.kill(other!);
+          world.run(outageMs);
+          for (const node of [leader, other!]) world.start(node);
+        }
+        client.finish();
+        assert.deepEqual(
+          [...texts(calls), client.ask('GET', 'n')],
+          [...expected, '$30'],
+          `seed ${seed}`,
+        );
+      }
+      assert.ok(chained() > 0);
+    });
+  }
+
   test('all succeed in order when single commands are refused, and links and leaders fail', (t) => {
     let refused = 0;
     for (const seed of seeds(amount(10, 60))) {
@@ -115,7 +176,7 @@ describe('reads and writes of one key by turns', { skip: slow }, () => {
       const { random } = world.scheduler;
       const refusals = refuseAtRandom(t, () => random.chance(0.01), ChainedCommand);
       for (let round = 0; round < 4; round++) {
-        const all = ['a', 'b'].map((key) => pairs(client, key, 50, 50 * round));
+        const all = ['a', 'b'].map((key) => pairs(client, key, 50, 50 * round, 20));
         const awaited = all[0]!.calls[random.below(60)]!;
         world.until(() => awaited.text !== null, 5000);
         world.run(random.float() * 4);

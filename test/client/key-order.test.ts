@@ -258,8 +258,8 @@ describe('a command that has to be retried', () => {
   async function scripted(script: (words: string, sequence: number) => ReturnType<Script>) {
     const cluster = new FakeCluster();
     const node = cluster.node(1, (args, time) => {
+      if (args[2] === 'ORDERED') return '-ERR the node is older\r\n';
       if (args[1] === 'OPEN') return `$32\r\n${SESSION}\r\n`;
-      if (args[0] === 'ONCE' && args[1] !== SESSION) return '-NOSESSION it keeps no order\r\n';
       if (args[0] === 'STATUS' || args.includes('first')) return leads(args, time);
       return script((args[0] === 'ONCE' ? args.slice(5) : args).join(' '), Number(args[2]));
     });

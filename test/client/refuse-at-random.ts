@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test';
 import type { ChainedCommand } from '../../src/client/requests/chain.ts';
 import { Write } from '../../src/client/requests/write.ts';
-import { orderedIdOf } from '../../src/protocol/session.ts';
+import { asOrderedId, formatSessionId, parseSessionId } from '../../src/kv/sessions/session-id.ts';
 
 /**
  * Lets a real node refuse single commands with TRYAGAIN, as it does under pressure. The command travels with
@@ -19,7 +19,8 @@ export function refuseAtRandom(
     const sent = words.call(this);
     if (!(this instanceof kind) || sent[0] !== 'ONCE' || !isRefused()) return sent;
     count++;
-    return ['ONCE', orderedIdOf(sent[1] as string), '1000000000', 'ACK', '0', 'GET', 'refused'];
+    const id = asOrderedId(parseSessionId(Buffer.from(sent[1]!))!);
+    return ['ONCE', formatSessionId(id), '1000000000', 'ACK', '0', 'GET', 'refused'];
   });
   return { count: () => count, restore: () => mock.restore() };
 }

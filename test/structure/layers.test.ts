@@ -126,7 +126,7 @@ describe('the layers of src/', () => {
       for (const { from, target } of imports) if (from === file) reached.add(target);
     }
     const nodes = /^src\/(raft|replica|service|storage|lua|kv|protocol\/commands)\b/;
-    const shared = /^src\/kv\/(commands\/(errors|keywords)|sessions\/session-id)\./;
+    const shared = /^src\/kv\/commands\/(errors|keywords)\./;
     assert.deepEqual(
       [...reached].filter((file) => nodes.test(file) && !shared.test(file)),
       [],

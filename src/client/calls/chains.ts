@@ -2,9 +2,9 @@ import { byteString } from '../../base/bytes/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Connection } from '../nodes/connection.ts';
 import type { Nodes } from '../nodes/nodes.ts';
-import type { Argument } from '../requests/argument.ts';
-import { Chain, ChainedCommand } from '../requests/chain.ts';
-import { OPEN_SESSION, type Sessions } from '../requests/write.ts';
+import { Chain, ChainedCommand, OPEN_CHAIN } from '../requests/chain.ts';
+import { Read } from '../requests/read.ts';
+import type { Sessions, Write } from '../requests/write.ts';
 
 /** The commands in flight and their expected replies take at most a quarter of an ordered session's room. */
 const IN_FLIGHT_BYTES_MAX = 256 * 1024;
@@ -22,7 +22,8 @@ export class Chains {
   private readonly clock: Clock;
   private readonly nodes: Nodes;
   private readonly sessions: Sessions;
-  private current: Chain | null = null;
+  /** Only this class changes it. */
+  current: Chain | null = null;
   /** No chain is opened before this time; Infinity while one is being opened. */
   private openAtMs = Number.NEGATIVE_INFINITY;
   private pauseMs = PAUSE_MIN_MS;
@@ -41,7 +42,7 @@ export class Chains {
    * @param bytes of the command and its expected reply
    * @returns null if there is no chain or no room
    */
-  add(connection: Connection, args: readonly Argument[], bytes: number): ChainedCommand | null {
+  add(connection: Connection, request: Read | Write, bytes: number): ChainedCommand | null {
     if (bytes > CHAINED_BYTES_MAX || this.inFlightBytes + bytes > IN_FLIGHT_BYTES_MAX) return null;
     const { current } = this;
     const nowMs = this.clock.now();
@@ -51,7 +52,7 @@ export class Chains {
     }
     current.session.usedAtMs = nowMs;
     this.inFlightBytes += bytes;
-    return new ChainedCommand(this.sessions, current, args);
+    return new ChainedCommand(this.sessions, current, request.args, request instanceof Read);
   }
 
   ended({ chain }: ChainedCommand, bytes: number, hasFailed: boolean): void {
@@ -71,7 +72,7 @@ export class Chains {
   private open(connection: Connection): void {
     this.current = null;
     this.openAtMs = Number.POSITIVE_INFINITY;
-    connection.send(OPEN_SESSION, (outcome) => {
+    connection.send(OPEN_CHAIN, (outcome) => {
       const nowMs = this.clock.now();
       this.openAtMs = nowMs;
       if (outcome.kind !== 'reply' || outcome.value.kind !== 'bulk') this.pause();

@@ -4,7 +4,7 @@ import { sizeOfWords } from '../../protocol/resp/request-writer.ts';
 import type { Address } from '../address.ts';
 import { type ClientRequest, type Connection, textBytes } from '../nodes/connection.ts';
 import type { Outcome, QueuePosition, Recipient } from '../outcome.ts';
-import type { ChainedCommand } from '../requests/chain.ts';
+import type { Chain, ChainedCommand } from '../requests/chain.ts';
 import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Call } from './call.ts';
@@ -40,6 +40,8 @@ const LATE = 'an earlier command for the same key did not end in time';
 /** A chain looks this many commands ahead for a write. The log entries of a longer run of reads would cost
  *  more than the round trip that they save. */
 const LOOK_AHEAD = 16;
+/** Looking ahead measures a command once for each of its keys, so its cost is quadratic in their number. */
+const CHAINED_KEYS_MAX = 16;
 
 /** The pending commands of one key, oldest first. */
 class KeyQueue {
@@ -316,7 +318,7 @@ export class KeyOrder {
     if (!isInterrupted && this.startInChain(call)) return true;
     let connection: Connection | null = null;
     if (!isFirst) {
-      connection = isInterrupted ? null : connectionBefore(call, false);
+      connection = isInterrupted ? null : connectionBefore(call, null);
       if (connection === null || !calls.mayUse(connection, request, options)) return false;
     } else if (!isInterrupted && options.route === 'leader' && links.some(({ next }) => next)) {
       connection = calls.connectionFor(request);
@@ -339,11 +341,10 @@ export class KeyOrder {
     if (chains === null || !gainsFromChain(call)) return false;
     if (!(request instanceof Write || (request instanceof Read && !request.isStale))) return false;
     const connection = calls.leaderConnection();
-    if (connection === null || !(isFirst || connection === connectionBefore(call, true)))
+    if (connection === null || !(isFirst || connection === connectionBefore(call, chains.current)))
       return false;
-    let bytes = sizeOfWords(request.args);
-    if (options.isRead) for (const { queue } of links) bytes += queue.readBytes;
-    call.chained = chains.add(connection, request.args, bytes);
+    const bytes = chainBytesOf(call);
+    call.chained = chains.add(connection, request, bytes);
     if (call.chained === null) return false;
     call.chainBytes = bytes;
     for (const { queue } of links) queue.running++;
@@ -466,24 +467,36 @@ function noteReadBytes({ links }: OrderedCall, outcome: Outcome): void {
       queue.readBytes = bytes ??= outcome.kind === 'reply' ? textBytes(outcome.value) : 0;
 }
 
+/** The length of a command, and of the reply that it is expected to get. */
+function chainBytesOf({ links, options, request }: OrderedCall): number {
+  if (!(request instanceof Write || request instanceof Read)) return Number.POSITIVE_INFINITY;
+  if (links.length > CHAINED_KEYS_MAX) return Number.POSITIVE_INFINITY;
+  let bytes = sizeOfWords(request.args);
+  if (options.isRead) for (const { queue } of links) bytes += queue.readBytes;
+  return bytes;
+}
+
 /** Whether the command, or a write soon after it, would have to wait without a chain. */
 function gainsFromChain({ links, options }: OrderedCall): boolean {
-  for (const { next, previous, queue } of links) {
+  for (const { next, previous } of links) {
     if (!options.isRead && previous !== null && previous.call.chained !== null) return true;
     let holdsBack = options.isRead || options.isStrict;
     let left = LOOK_AHEAD;
     for (let link = next; link !== null && left > 0; link = link.next, left--) {
       const { isRead } = link.call.options;
+      if (chainBytesOf(link.call) > CHAINED_BYTES_MAX) break;
       if (!isRead && holdsBack) return true;
-      if (isRead && queue.readBytes > CHAINED_BYTES_MAX) break;
       holdsBack ||= isRead;
     }
   }
   return false;
 }
 
-/** The connection that has all predecessors of a command, if it may follow them; otherwise null. */
-function connectionBefore({ links, options }: OrderedCall, isChained: boolean): Connection | null {
+/**
+ * The connection that has all predecessors of a command, if it may follow them; otherwise null.
+ * @param chain the one that the command would join
+ */
+function connectionBefore({ links, options }: OrderedCall, chain: Chain | null): Connection | null {
   let found: Connection | null = null;
   for (const { previous } of links) {
     if (previous === null) continue;
@@ -491,7 +504,7 @@ function connectionBefore({ links, options }: OrderedCall, isChained: boolean): 
     const connection = running instanceof DirectCall ? running.pendingAt : null;
     if (connection === null || (found ?? connection) !== connection) return null;
     const holdsBack = before.isRead || chained !== null || options.isStrict;
-    if (isChained ? chained === null : holdsBack && !options.isRead) return null;
+    if (chain !== null ? chained?.chain !== chain : holdsBack && !options.isRead) return null;
     found = connection;
   }
   return found;

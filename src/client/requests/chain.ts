@@ -1,7 +1,10 @@
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
-import { orderedIdOf, Session } from '../../protocol/session.ts';
+import { Session } from '../../protocol/session.ts';
 import type { Argument } from './argument.ts';
 import { type Sessions, Write } from './write.ts';
+
+/** Older nodes refuse this, and so do clusters whose ordered sessions may drop a long reply. */
+export const OPEN_CHAIN: Uint8Array = encodeRequest(['ONCE', 'OPEN', 'ORDERED']);
 
 /**
  * A *chain* is an ordered session (kv/sessions/session-id.ts). The cluster applies each of its commands only
@@ -18,9 +21,9 @@ export class Chain {
   /** The cluster has been asked to forget the replies before this number. */
   private released = 1;
 
-  /** @param id a reply to ONCE OPEN */
+  /** @param id a reply to `OPEN_CHAIN` */
   constructor(id: string, nowMs: number) {
-    this.session = new Session(orderedIdOf(id), nowMs);
+    this.session = new Session(id, nowMs);
   }
 
   get acknowledged(): number {
@@ -39,9 +42,11 @@ export class Chain {
 /** A read or write in a chain. It is sent only once. After that, the client can only ask for its outcome. */
 export class ChainedCommand extends Write {
   readonly chain: Chain;
+  private readonly isRead: boolean;
 
-  constructor(sessions: Sessions, chain: Chain, args: readonly Argument[]) {
+  constructor(sessions: Sessions, chain: Chain, args: readonly Argument[], isRead: boolean) {
     super(sessions, args);
+    this.isRead = isRead;
     this.chain = chain;
   }
 
@@ -50,9 +55,11 @@ export class ChainedCommand extends Write {
     return this.sequence > this.chain.gap;
   }
 
-  /** Notes that no copy has been applied or can be. Call it before `end`. */
+  /** Notes that the command will be sent anew. Call it before `end`. */
   leaveGap(): void {
-    if (this.sequence > 0) this.chain.gap = Math.min(this.chain.gap, this.sequence);
+    // A read can be repeated, so a node needn't be sure when it refuses one. Only the session is.
+    const isCertain = !this.isRead || this.onlyQueriesOutcome;
+    if (isCertain && this.sequence > 0) this.chain.gap = Math.min(this.chain.gap, this.sequence);
   }
 
   override get needsSession(): boolean {

@@ -1,4 +1,5 @@
 import { compareBytes, concatBytes } from '../../base/bytes/bytes.ts';
+import { BYTES_PER_UNIT, FIRST_COMPARED_BYTES } from '../work.ts';
 import {
   type Block,
   blocksOf,
@@ -132,11 +133,24 @@ export class TreeCursor {
     const keyLength = this.sortBytes + name.length;
     let at = 0;
     let index = 0;
-    for (; at < length; at = elementEnd(bytes, at), index++) {
-      if (isShort(bytes, at) && bytes[at] !== keyLength) continue;
+    // Similar names mostly differ in their last byte. The work of comparing a short one is constant.
+    const last = name.length <= FIRST_COMPARED_BYTES ? name.at(-1) : undefined;
+    let differing = 0;
+    for (; at < length; index++) {
+      if (isShort(bytes, at)) {
+        const valueAt = at + SHORT_HEAD_BYTES + bytes[at]!;
+        const isAsLong = bytes[at] === keyLength;
+        if (!isAsLong || (last !== undefined && bytes[valueAt - 1] !== last)) {
+          if (isAsLong) differing++;
+          at = valueAt + (bytes[at + 1]! >> 1);
+          continue;
+        }
+      }
       this.element.read(bytes, at);
       if (this.element.isNamed(name)) break;
+      at = this.element.to;
     }
+    this.context.work.measure((differing * name.length) / BYTES_PER_UNIT);
     this.at = at;
     this.index = index;
     return at < length;

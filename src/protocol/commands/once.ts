@@ -20,10 +20,11 @@ export const onceCommands = defineConnectionCommands([
     complexity: 'O(1) and that of the command',
     summary: 'Runs a command at most once, however often it is sent, and repeats its reply.',
     syntax:
-      'ONCE <OPEN | WAIT command [arg ...] | session sequence [ACK sequence] [command [arg ...]]>',
+      'ONCE <OPEN [ORDERED] | WAIT command [arg ...] | session sequence [ACK sequence] [command [arg ...]]>',
     remark:
       '`OPEN` returns the id of a new session. Number its commands from 1 in `sequence`, and keep ' +
-      'the number for a retry. `ACK` lets the cluster forget the replies up to a number. Returns ' +
+      'the number for a retry. An `ORDERED` session needs feature level 16, stores every reply, and ' +
+      'answers `TRYAGAIN` until the previous number is applied or acknowledged. `ACK` lets the cluster forget the replies up to a number. Returns ' +
       "the command's reply, even for a retry. Without a command, it returns the stored reply for " +
       "`sequence`; if that command hasn't run, it cancels it and returns `CANCELLED`. `WAIT` " +
       'waits like a blocking pop, but takes nothing: it returns 1 if the pop may find something, ' +

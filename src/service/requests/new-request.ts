@@ -59,7 +59,8 @@ export function newRequest(
   const request = new Request(
     requester,
     record,
-    spec.isRead,
+    // A read in a session stores its reply, so its sender must learn if it may have been applied.
+    spec.isRead && session === null,
     redirectFormOf(connection, inline),
     services.now(),
     routingOf(route, connection, record, () => outer?.args ?? args),

@@ -17,14 +17,14 @@ import { runDkvs } from '../run-dkvs.ts';
 
 const TIMEOUT_MS = 5000;
 
-function start(seed: number) {
+function start(seed: number, timeoutMs = TIMEOUT_MS) {
   const world = new World(seed, 3);
   world.startAll();
   world.elect();
   world.upgraded();
   const library = new WorldClient(world, { exactlyOnce: true });
   library.ask('SET', 'first', '1');
-  const pipeline = new Pipeline(library.client, TIMEOUT_MS);
+  const pipeline = new Pipeline(library.client, timeoutMs);
   const ends: string[] = [];
   const send = (line: string) => {
     const at = ends.push('pending') - 1;
@@ -89,12 +89,13 @@ describe('a pipeline', { skip: slow }, () => {
   });
 
   test('knows that the writes of an outage without a leader were not applied', async () => {
-    const { world, ends, send, run } = start(4);
+    const { world, ends, send, run } = start(4, 1500);
     for (const follower of world.followers) world.kill(follower);
     await run(3000);
-    for (let i = 0; i < 4; i++) send(`SET k ${i}`);
-    await run(4.1 * TIMEOUT_MS);
-    assert.deepEqual(ends, Array(4).fill('UnavailableError'));
+    world.network.slowDown(40);
+    for (let i = 0; i < 100; i++) send(`SET k ${i}`);
+    await run(101 * 1500);
+    assert.deepEqual(ends, Array(100).fill('UnavailableError'));
   });
 
   test('loses one command for each timeout that an outage lasts', async () => {
@@ -141,8 +142,8 @@ describe('commands that are piped into a scripted node without ordered sessions'
   async function pipe(t: TestContext, io: FakeIo, script: (line: string) => ReturnType<Script>) {
     const cluster = new FakeCluster();
     cluster.node(1, (args, time) => {
+      if (args[2] === 'ORDERED') return '-ERR the node is older\r\n';
       if (args[1] === 'OPEN') return `$32\r\n${'0'.repeat(32)}\r\n`;
-      if (args[0] === 'ONCE' && /[^0]/.test(args[1]!)) return '-NOSESSION it keeps no order\r\n';
       if (args[0] === 'STATUS') return leads(args, time);
       return script((args[0] === 'ONCE' ? args.slice(5) : args).join(' '));
     });

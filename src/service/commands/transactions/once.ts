@@ -4,7 +4,12 @@ import type { CommandSession } from '../../../kv/commands/command.ts';
 import type { ReplicatedCommand } from '../../../kv/commands/definitions.ts';
 import { isWord } from '../../../kv/commands/keywords.ts';
 import { outcome } from '../../../kv/commands/once.ts';
-import { formatSessionId, newSessionId, parseSessionId } from '../../../kv/sessions/session-id.ts';
+import {
+  asOrderedId,
+  formatSessionId,
+  newSessionId,
+  parseSessionId,
+} from '../../../kv/sessions/session-id.ts';
 import { resolveCommand } from '../../../protocol/commands/command-table.ts';
 import { type ErrorReply, notAnInteger, wrongArity } from '../../../protocol/errors.ts';
 import type {
@@ -15,9 +20,13 @@ import type {
 } from '../../caller/client.ts';
 import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
 import type { Deferred } from '../../requests/deferred-reply.ts';
+import { needsUpgrade } from '../../requests/refusals.ts';
 import { attemptInSession } from '../../waiting/session-attempt.ts';
 import { MAY_FIND } from '../../waiting/waiting-command.ts';
 import { execute } from './transaction-commands.ts';
+
+/** From this level on, an ordered session stores every reply. */
+const ORDERED_LEVEL = 16;
 
 const badSession = error(
   'ERR the id of a session has 32 hexadecimal digits: get one with ONCE OPEN',
@@ -26,7 +35,7 @@ const onlyPops = error('ERR ONCE WAIT needs a blocking pop, or XREADGROUP with B
 const badAcknowledgement = error('ERR ACK must be below the sequence of the command');
 
 /**
- * `ONCE OPEN`, `ONCE WAIT …` and `ONCE session sequence [ACK sequence] [command [arg ...]]`. OPEN needs
+ * `ONCE OPEN [ORDERED]`, `ONCE WAIT …` and `ONCE session sequence [ACK sequence] [command [arg ...]]`. OPEN needs
  * no log entry, because the first command of a session creates it.
  * @returns null if the command was submitted to the log
  */
@@ -35,11 +44,11 @@ export function once(
   services: Services<RequestParts | 'random' | 'waiting'>,
   args: readonly Uint8Array[],
 ): Reply | Deferred | null {
-  if (args.length === 2 && isWord(args[1]!, 'open')) {
-    const { clockMs, lastApplied } = services.machine;
-    const id = newSessionId(clockMs, lastApplied, [services.random.u32(), services.random.u32()]);
-    return bulk(formatSessionId(id));
-  }
+  if (
+    isWord(args[1]!, 'open') &&
+    (args.length === 2 || (args.length === 3 && isWord(args[2]!, 'ordered')))
+  )
+    return open(services, args.length === 3);
   if (args.length < 3) return wrongArity('once');
   if (isWord(args[1]!, 'wait')) return waitWithoutTaking(connection, services, args);
   const hasAcknowledgement = args.length > 4 && isWord(args[3]!, 'ack');
@@ -69,6 +78,13 @@ export function once(
     return attemptInSession(connection, services, spec, command, outer);
   connection.dispatcher.replicate(spec, command, false, outer);
   return null;
+}
+
+function open({ machine, random, view }: Services<'random'>, isOrdered: boolean): Reply {
+  if (isOrdered && machine.featureLevel < ORDERED_LEVEL)
+    return needsUpgrade('once open ordered', ORDERED_LEVEL, view);
+  const id = newSessionId(machine.clockMs, machine.lastApplied, [random.u32(), random.u32()]);
+  return bulk(formatSessionId(isOrdered ? asOrderedId(id) : id));
 }
 
 const isBlockingPop = (spec: ReplicatedCommand, args: readonly Uint8Array[]): boolean =>
