@@ -93,6 +93,8 @@ describe('a pipeline', { skip: slow }, () => {
     for (const follower of world.followers) world.kill(follower);
     await run(3000);
     world.network.slowDown(40);
+    world.network.resetAll('library');
+    await run(100);
     for (let i = 0; i < 100; i++) send(`SET k ${i}`);
     await run(101 * 1500);
     assert.deepEqual(ends, Array(100).fill('UnavailableError'));
