@@ -44,8 +44,8 @@ export class Pipeline {
     this.calls.delete(call);
     this.dueAtMs = this.client.transport.clock.now() + this.timeoutMs;
     const [oldest] = this.calls;
-    // A write that knows its deadline avoids an unknown outcome at a node without a leader.
-    oldest?.endBy?.(this.dueAtMs);
+    // A command that wasn't sent yet times out by itself just before, because it can tell the reason.
+    oldest?.endBy?.(this.dueAtMs - 1);
     if (oldest !== undefined) this.watch();
     else {
       this.timer?.cancel();

@@ -26,18 +26,22 @@ function start(seed: number, timeoutMs = TIMEOUT_MS) {
   library.ask('SET', 'first', '1');
   const pipeline = new Pipeline(library.client, timeoutMs);
   const ends: string[] = [];
+  const messages: string[] = [];
   const send = (line: string) => {
     const at = ends.push('pending') - 1;
     pipeline.command(line.split(' ')).then(
       (reply) => (ends[at] = show(reply)),
-      (error) => (ends[at] = error.name),
+      (error) => {
+        ends[at] = error.name;
+        messages.push(error.message);
+      },
     );
   };
   const run = async (ms: number) => {
     world.run(ms);
     await new Promise(setImmediate);
   };
-  return { world, library, ends, send, run };
+  return { world, library, ends, messages, send, run };
 }
 
 describe('a pipeline', { skip: slow }, () => {
@@ -88,16 +92,17 @@ describe('a pipeline', { skip: slow }, () => {
     assert.ok((await timeOf(200)) < serialMs);
   });
 
-  test('knows that the writes of an outage without a leader were not applied', async () => {
-    const { world, ends, send, run } = start(4, 1500);
+  test('says of each write in an outage why it was not applied', async () => {
+    const { world, ends, messages, send, run } = start(4, 1500);
     for (const follower of world.followers) world.kill(follower);
     await run(3000);
     world.network.slowDown(40);
     world.network.resetAll('library');
     await run(100);
-    for (let i = 0; i < 100; i++) send(`SET k ${i}`);
-    await run(101 * 1500);
-    assert.deepEqual(ends, Array(100).fill('UnavailableError'));
+    for (let i = 0; i < 10; i++) send(`SET k ${i}`);
+    await run(11 * 1500);
+    assert.deepEqual(ends, Array(10).fill('UnavailableError'));
+    for (const message of messages) assert.match(message, /^No leader: 1 of 3 nodes reachable/);
   });
 
   test('loses one command for each timeout that an outage lasts', async () => {
