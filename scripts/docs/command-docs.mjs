@@ -161,6 +161,8 @@ export function clientLists(commands) {
     '// Generated from the definitions of the commands: `npm run docs`.\n',
     '/** The commands that only read keys, and so can be retried. */',
     list('READS', (spec) => isStored(spec) && spec.isRead),
+    '/** The reads that take constant or logarithmic time for each argument. */',
+    list('FAST_READS', (spec) => isStored(spec) && spec.isRead && spec.flags.includes('fast')),
     '/** The commands that change keys or send messages. They can run in a session. */',
     list('WRITES', (spec) => isStored(spec) && !spec.isRead),
     '/** The commands that can block at their node. */',

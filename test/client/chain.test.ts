@@ -73,13 +73,17 @@ describe('reads and writes of one key by turns', { skip: slow }, () => {
     assert.ok(orderedBytes > 0 && orderedBytes < 200, `${orderedBytes} bytes`);
   });
 
-  test('stay out of the log if the replies are long, or no write follows', (t) => {
+  test('stay out of the log if the replies are long, the reads may be heavy, or no write follows', (t) => {
     const { client } = start(3, defaultLimits);
     const chained = countChained(t);
     client.ask('SET', 'long', 'x'.repeat(40_000));
     for (let i = 0; i < 20; i++) {
       client.call('GET', 'long');
       client.call('APPEND', 'long', 'x');
+    }
+    for (let i = 0; i < 20; i++) {
+      client.call('HGETALL', 'hash');
+      client.call('HINCRBY', 'hash', 'n', '1');
     }
     client.call('SET', 'short', '1');
     for (let i = 0; i < 100; i++) client.call('GET', 'short');

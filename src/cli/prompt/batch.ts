@@ -26,6 +26,9 @@ const WAVE_READS_MAX = 8;
 /** The next wave is sized for replies of this length together. */
 const WAVE_OUTPUT_BYTES = 512 * 1024;
 
+/** After Ctrl-C, a wave may take this long to end, so that the user learns which lines have run. */
+const GRACE_MS = 1000;
+
 const NEWLINE = new Uint8Array([0x0a]);
 const CR = 0x0d;
 
@@ -73,6 +76,8 @@ class Batch {
   private readonly session: Session;
   private readonly io: Io;
   private readonly interruption: Interruption;
+  /** Ends the commands of a wave. */
+  private readonly waveAbort = new AbortController();
   private wave: Sent[] = [];
   private waveReads = 0;
   private waveLinesMax = 1;
@@ -84,6 +89,8 @@ class Batch {
     this.session = session;
     this.io = io;
     this.interruption = interruption;
+    const abortWave = () => setTimeout(() => this.waveAbort.abort(), GRACE_MS).unref();
+    interruption.signal.addEventListener('abort', abortWave);
   }
 
   async run(): Promise<void> {
@@ -120,7 +127,7 @@ class Batch {
       checkIsCommandLine(bytes, number);
       if (words === null || kind === null) {
         if (!(await this.runAlone(line, words))) return false;
-      } else if (kind !== 'blank') this.wave.push(this.send(number, words));
+      } else if (kind !== 'blank') this.wave.push(this.send(number, words, this.waveAbort.signal));
       if (kind === 'read') this.waveReads++;
     }
     return true;
@@ -157,12 +164,12 @@ class Batch {
         (thrown) => this.fail(asCliError(thrown), number),
       );
     }
-    const sent = this.send(number, words);
+    const sent = this.send(number, words, this.interruption.signal);
     return this.print(sent, await sent.ending);
   }
 
-  private send(number: number, words: readonly Uint8Array[]): Sent {
-    const answer = answerTo(this.session, words, this.io, this.interruption.signal);
+  private send(number: number, words: readonly Uint8Array[], signal: AbortSignal): Sent {
+    const answer = answerTo(this.session, words, this.io, signal);
     return { number, words, ending: answer.catch((thrown) => ({ thrown })) };
   }
 

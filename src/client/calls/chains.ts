@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { errorCode } from '../../protocol/errors.ts';
 import type { Connection } from '../nodes/connection.ts';
 import type { Nodes } from '../nodes/nodes.ts';
 import { Chain, ChainedCommand, OPEN_CHAIN } from '../requests/chain.ts';
@@ -47,7 +48,7 @@ export class Chains {
     const { current } = this;
     const nowMs = this.clock.now();
     if (current === null || !current.session.isUsable(nowMs)) {
-      if (nowMs >= this.openAtMs) this.open(connection);
+      if (nowMs >= this.openAtMs && this.sessions.isOpen) this.open(connection);
       return null;
     }
     current.session.usedAtMs = nowMs;
@@ -75,8 +76,11 @@ export class Chains {
     connection.send(OPEN_CHAIN, (outcome) => {
       const nowMs = this.clock.now();
       this.openAtMs = nowMs;
-      if (outcome.kind !== 'reply' || outcome.value.kind !== 'bulk') this.pause();
-      else this.current = new Chain(byteString(outcome.value.bytes), nowMs);
+      const reply = outcome.kind === 'reply' ? outcome.value : null;
+      // A cluster that is too old stays so for a while.
+      if (reply?.kind === 'error' && errorCode(reply.text) === 'ERR') this.pauseMs = PAUSE_MAX_MS;
+      if (reply?.kind === 'bulk') this.current = new Chain(byteString(reply.bytes), nowMs);
+      else this.pause();
     });
   }
 

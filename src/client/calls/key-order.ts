@@ -5,6 +5,8 @@ import type { Address } from '../address.ts';
 import { type ClientRequest, type Connection, textBytes } from '../nodes/connection.ts';
 import type { Outcome, QueuePosition, Recipient } from '../outcome.ts';
 import type { Chain, ChainedCommand } from '../requests/chain.ts';
+import { nameOf } from '../requests/checks.ts';
+import { isPointRead } from '../requests/known-commands.ts';
 import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Call } from './call.ts';
@@ -467,10 +469,13 @@ function noteReadBytes({ links }: OrderedCall, outcome: Outcome): void {
       queue.readBytes = bytes ??= outcome.kind === 'reply' ? textBytes(outcome.value) : 0;
 }
 
-/** The length of a command, and of the reply that it is expected to get. */
+/** The length of a command, and of the reply that it is expected to get; Infinity if it can't be chained. */
 function chainBytesOf({ links, options, request }: OrderedCall): number {
   if (!(request instanceof Write || request instanceof Read)) return Number.POSITIVE_INFINITY;
   if (links.length > CHAINED_KEYS_MAX) return Number.POSITIVE_INFINITY;
+  // Every node runs a read in a session, so a heavy one would block them all.
+  if (options.isRead && !isPointRead(nameOf(request.args), request.args))
+    return Number.POSITIVE_INFINITY;
   let bytes = sizeOfWords(request.args);
   if (options.isRead) for (const { queue } of links) bytes += queue.readBytes;
   return bytes;

@@ -11,6 +11,12 @@ geopos geohash geodist geosearch georadius_ro georadiusbymember_ro llen lrange l
 xrange xrevrange xread xpending exists touch type sort_ro keys scan randomkey ttl pttl
 expiretime pexpiretime dbsize getrev keyrev eval_ro evalsha_ro`;
 
+/** The reads that take constant or logarithmic time for each argument. */
+export const FAST_READS = `
+get mget digest strlen getbit bitfield_ro hget hmget hlen hexists hstrlen httl hpttl
+hexpiretime hpexpiretime sismember smismember scard zscore zmscore zcard zrank zrevrank zcount
+zlexcount llen xlen exists touch type ttl pttl expiretime pexpiretime dbsize getrev keyrev`;
+
 /** The commands that change keys or send messages. They can run in a session. */
 export const WRITES = `
 set setnx getset getdel getex setex psetex mset msetnx msetex delex delifeq incr decr incrby

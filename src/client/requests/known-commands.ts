@@ -9,6 +9,7 @@ import * as lists from './command-lists.ts';
 export const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
 const READS = words(lists.READS);
+const FAST_READS = words(lists.FAST_READS);
 const WRITES = words(lists.WRITES);
 const BLOCKING = words(lists.BLOCKING);
 const ANYWHERE = words(lists.ANYWHERE);
@@ -34,6 +35,10 @@ export function kindOf(name: string): CommandKind {
   if (WRITES.has(name)) return 'write';
   return ANYWHERE.has(name) ? 'anywhere' : 'other';
 }
+
+/** Whether a read takes little time, and returns at most a few values. @param name in lower case */
+export const isPointRead = (name: string, args: readonly Argument[]): boolean =>
+  args.length <= 4 && FAST_READS.has(name);
 
 /** Whether a command may change keys or send messages, and doesn't wait for another client. */
 export function isPromptWrite(args: readonly Argument[]): boolean {

@@ -70,6 +70,11 @@ export class Sessions {
     return this.usable(nowMs) === null && nowMs >= this.unsupportedUntilMs;
   }
 
+  /** Whether the cluster has given this client a session that it can still use. */
+  get isOpen(): boolean {
+    return this.usable(this.clock.now()) !== null;
+  }
+
   /**
    * Takes the reply to OPEN_SESSION.
    * @returns false if writes must wait: the node has no session yet, as in a new cluster

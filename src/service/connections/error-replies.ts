@@ -17,8 +17,9 @@ import type { LimitNotices } from './limit-notices.ts';
 
 /** Only this many characters of an error are read, because a script may return a long error. */
 const READ_CHARS = 256;
-/** Client libraries try this on each new connection, and do without it. */
-const PROBE_OF_LIBRARIES = /^ERR unknown subcommand 'maint_notifications'/i;
+/** Client libraries try these, and do without them. */
+const PROBE_OF_LIBRARIES =
+  /^ERR (unknown subcommand 'maint_notifications'|ONCE OPEN ORDERED needs)/i;
 
 /**
  * Sees the errors that this node's clients get, and passes them to the statistics, ACL LOG and the

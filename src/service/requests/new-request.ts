@@ -17,6 +17,7 @@ import type {
   RequestParts,
   Services,
 } from '../caller/client.ts';
+import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { redirectFormOf } from './redirects.ts';
 import { needsUpgrade } from './refusals.ts';
@@ -59,8 +60,9 @@ export function newRequest(
   const request = new Request(
     requester,
     record,
-    // A read in a session stores its reply, so its sender must learn if it may have been applied.
-    spec.isRead && session === null,
+    // Later commands of a session may depend on a read, so a client must learn if it may have been applied.
+    // A gateway resends all of them under their numbers.
+    spec.isRead && (session === null || isGatewayCommandLink(connection)),
     redirectFormOf(connection, inline),
     services.now(),
     routingOf(route, connection, record, () => outer?.args ?? args),

@@ -233,6 +233,19 @@ describe('commands that are piped into a node', { skip: slow }, () => {
     );
   });
 
+  test('print the reply to every write that has run when Ctrl-C ends them', async () => {
+    const io = ioWithInput(Array(5000).fill('INCR interrupted'));
+    let waves = 0;
+    io.stdout.flushed = async () => {
+      if (++waves === 9) setImmediate(() => io.signal('SIGINT'));
+    };
+    const { code, err, out } = await runDkvs([], { io, env: { DKVS_CONNECT: node.address } });
+    const last = out.trim().split('\n').at(-1);
+    assert.deepEqual([code, err], [1, '']);
+    assert.ok(Number(last) > 512 && Number(last) < 5000, last);
+    assert.equal((await pipe(['GET interrupted'])).out, `${last}\n`);
+  });
+
   test('end before a SELECT, and stop if it fails', async () => {
     const before = Array.from({ length: 20 }, () => 'INCR selected');
     const lines = [...before, 'SELECT 1', 'INCR selected', 'SELECT 99', 'INCR selected', ''];
