@@ -26,6 +26,8 @@ const WAVE_READS_MAX = 8;
 /** The next wave is sized for replies of this length together. */
 const WAVE_OUTPUT_BYTES = 512 * 1024;
 
+/** The next wave is sized to take this share of the timeout, because its lines may share a slow link. */
+const WAVE_TIMEOUT_SHARE = 1 / 4;
 /** After Ctrl-C, a wave may take this long to end, so that the user learns which lines have run. */
 const GRACE_MS = 1000;
 
@@ -80,6 +82,9 @@ class Batch {
   private readonly waveAbort = new AbortController();
   private wave: Sent[] = [];
   private waveReads = 0;
+  /** The length of the wave's lines. */
+  private waveBytes = 0;
+  private waveBytesMax = 0;
   private waveLinesMax = 1;
   /** The replies of this turn of the event loop, which are written together. */
   private output: Uint8Array[] = [];
@@ -113,8 +118,7 @@ class Batch {
       const words = splitInline(bytes, shortLived(bytes.length));
       const kind =
         words === null ? null : words.length === 0 ? 'blank' : session.pipelinedKindOf(words);
-      const isFull = this.wave.length >= this.waveLinesMax || this.waveReads >= WAVE_READS_MAX;
-      if (kind === null || isFull) await this.endWave();
+      if (kind === null || !this.hasRoomFor(bytes)) await this.endWave();
       if (interruption.signal.aborted) {
         this.note(ExitCode.Other);
         return false;
@@ -129,8 +133,14 @@ class Batch {
         if (!(await this.runAlone(line, words))) return false;
       } else if (kind !== 'blank') this.wave.push(this.send(number, words, this.waveAbort.signal));
       if (kind === 'read') this.waveReads++;
+      if (kind === 'read' || kind === 'write') this.waveBytes += bytes.length;
     }
     return true;
+  }
+
+  private hasRoomFor(line: Uint8Array): boolean {
+    if (this.waveBytes + line.length > this.waveBytesMax) return false;
+    return this.wave.length < this.waveLinesMax && this.waveReads < WAVE_READS_MAX;
   }
 
   /** @returns whether the input continues */
@@ -175,10 +185,13 @@ class Batch {
 
   /** Prints the replies of the wave, and sizes the next one. */
   async endWave(): Promise<void> {
-    const { wave } = this;
+    const { session, wave, waveBytes } = this;
     if (wave.length === 0) return;
+    const { clock } = session.client.transport;
+    const sentAtMs = clock.now();
     this.wave = [];
     this.waveReads = 0;
+    this.waveBytes = 0;
     let bytes = 1;
     let isServed = true;
     for (const sent of wave) {
@@ -187,6 +200,8 @@ class Batch {
       if ('printed' in ending) bytes += ending.printed.length;
       if (code === ExitCode.Unavailable || code === ExitCode.Unknown) isServed = false;
     }
+    this.waveBytesMax =
+      (waveBytes * WAVE_TIMEOUT_SHARE * session.timeoutMs) / (clock.now() - sentAtMs);
     const fitting = Math.ceil((wave.length * WAVE_OUTPUT_BYTES) / bytes);
     this.waveLinesMax = isServed ? Math.min(fitting, 2 * this.waveLinesMax, WAVE_LINES_MAX) : 1;
     await this.flush();

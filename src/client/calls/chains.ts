@@ -7,10 +7,11 @@ import { Chain, ChainedCommand, OPEN_CHAIN } from '../requests/chain.ts';
 import { Read } from '../requests/read.ts';
 import type { Sessions, Write } from '../requests/write.ts';
 
-/** The commands in flight and their expected replies take at most a quarter of an ordered session's room. */
-const IN_FLIGHT_BYTES_MAX = 256 * 1024;
-/** For a longer command or reply, the copy in the session would cost more than the round trip. */
-export const CHAINED_BYTES_MAX = 32 * 1024;
+/** The limit for the commands in flight and their expected replies. They share a slow link, and their
+ *  timeouts run meanwhile. */
+const IN_FLIGHT_BYTES_MAX = 32 * 1024;
+/** Too few longer commands or replies would fit together to save a round trip. */
+export const CHAINED_BYTES_MAX = 8 * 1024;
 /** Each failure wastes the commands in flight and a session, so the pause after it doubles. */
 const PAUSE_MIN_MS = 50;
 const PAUSE_MAX_MS = 60_000;

@@ -212,6 +212,32 @@ describe('commands that are piped into a scripted node without ordered sessions'
   });
 });
 
+test('piped writes go in waves that a slow link carries well within the timeout', {
+  skip: slow,
+}, async (t) => {
+  const { world, library } = start(5);
+  const hosts = world.members.map(({ host }) => host);
+  world.network.shape('library', hosts, { roundTripMs: 50, megabitsPerSecond: 0.064 });
+  t.mock.method(
+    Session.prototype as unknown as { connected(): Client },
+    'connected',
+    () => library.client,
+  );
+  const lines = Array.from({ length: 200 }, (_, i) => `RPUSH list ${`${i}`.padEnd(1000, 'x')}`);
+  const io = ioWithInput([...lines, '']);
+  let waves = 0;
+  io.stdout.flushed = async () => void waves++;
+  let code: number | null = null;
+  void runBatch(new Session([], 2000, 'raw'), io).then((own) => (code = own));
+  while (code === null) {
+    world.run(20);
+    await new Promise(setImmediate);
+  }
+  assert.deepEqual([code, library.ask('LLEN', 'list')], [0, ':200']);
+  // The link needs 25 s, and a proxy may pass a wave on only when it has all of it.
+  assert.ok(waves > 25_000 / 1000, `${waves} waves`);
+});
+
 describe('commands that are piped into a node', { skip: slow }, () => {
   const node = new OneNode();
 
