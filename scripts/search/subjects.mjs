@@ -50,6 +50,7 @@ export const COMMANDS = [
 export const PARTS = [
   row('backup/archive/faults', 10, 'restores the states'),
   row('cli/prompt/pipeline', 10),
+  row('client/chain', 30),
   row('client/key-order', 40),
   row('client/seeded/held-keys', 6),
   row('client/seeded/seeded', 3),

@@ -4,8 +4,9 @@ import { Write } from '../../src/client/requests/write.ts';
 import { asOrderedId, formatSessionId, parseSessionId } from '../../src/kv/sessions/session-id.ts';
 
 /**
- * Lets a real node refuse single commands with TRYAGAIN, as it does under pressure. The command travels with
- * a number that is far ahead in an ordered session, so it isn't applied, and its own number stays unused.
+ * Lets a real node refuse single commands with TRYAGAIN, as it does under pressure. The command travels
+ * with a number that is far ahead in an ordered session, so it isn't applied, and its own number stays
+ * unused.
  * @param kind the class of the commands that may be refused
  */
 export function refuseAtRandom(

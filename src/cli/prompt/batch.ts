@@ -16,7 +16,8 @@ import type { Session } from './session.ts';
 
 /*
  * Reads, and writes with short replies, go out in *waves*: they are sent together (pipeline.ts), and the
- * next wave waits until their replies are written. Every other line runs alone. The first wave has one line.
+ * next wave waits until their replies are written. Every other line runs alone. The first wave has one
+ * line.
  */
 
 /** This many lines may still run after Ctrl-C, or after the output has closed. */

@@ -4,10 +4,10 @@ import type { Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 
 /**
- * Sends commands without waiting for earlier replies, and treats them as if each had waited. All run in the
- * order of their calls, whatever their keys, and no write overtakes a command that is refused for a moment.
- * A command's timeout begins when the earlier ones have ended, so an outage fails one per timeout, and not
- * all that are in flight.
+ * Sends commands without waiting for earlier replies, and treats them as if each had waited. All run in
+ * the order of their calls, whatever their keys, and no write overtakes a command that is refused for a
+ * moment. A command's timeout begins when the earlier ones have ended, so an outage fails one per
+ * timeout, and not all that are in flight.
  */
 export class Pipeline {
   private readonly client: Client;

@@ -17,8 +17,8 @@ const PAUSE_MIN_MS = 50;
 const PAUSE_MAX_MS = 60_000;
 
 /**
- * Provides a client's chain (requests/chain.ts). A chain only saves round trips. So it is opened when it is
- * first wanted, and dropped after any failure, and meanwhile commands wait for each other instead.
+ * Provides a client's chain (requests/chain.ts). A chain only saves round trips. So it is opened when it
+ * is first wanted, and dropped after any failure, and meanwhile commands wait for each other instead.
  */
 export class Chains {
   private readonly clock: Clock;

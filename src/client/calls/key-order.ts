@@ -25,8 +25,8 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
  * were lost, a retry would see the write.
  *
  * Reads and writes by turns would thus need a round trip for each pair. So they go in a *chain*
- * (requests/chain.ts), where the cluster keeps their order. Only a chained write follows a chained command,
- * and a chained command follows no other, so a chain never overtakes anything.
+ * (requests/chain.ts), where the cluster keeps their order. Only a chained write follows a chained
+ * command, and a chained command follows no other, so a chain never overtakes anything.
  *
  * Only a retry can break the order. So a command with others before it, or in flight after it, is never
  * retried at once. It *interrupts* the queue and is requeued to wait here. A write that may have been
@@ -39,10 +39,11 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
 const OVERTAKEN = 'it had to be retried, but a later command for the same key was applied first';
 const LATE = 'an earlier command for the same key did not end in time';
 
-/** A chain looks this many commands ahead for a write. The log entries of a longer run of reads would cost
- *  more than the round trip that they save. */
+/** A chain looks this many commands ahead for a write. The log entries of a longer run of reads would
+ *  cost more than the round trip that they save. */
 const LOOK_AHEAD = 16;
-/** Looking ahead measures a command once for each of its keys, so its cost is quadratic in their number. */
+/** Looking ahead measures a command once for each of its keys, so its cost is quadratic in their
+ *  number. */
 const CHAINED_KEYS_MAX = 16;
 
 /** The pending commands of one key, oldest first. */
@@ -95,7 +96,8 @@ export class OrderedCall implements Recipient, QueuePosition {
   chained: ChainedCommand | null = null;
   /** The room that the command has in its chain. */
   chainBytes = 0;
-  /** The outcome of a read in a chain, if that wasn't its result. It counts if the read can't run again. */
+  /** The outcome of a read in a chain, if that wasn't its result. It counts if the read can't run
+   *  again. */
   failure: Outcome | null = null;
   /** Whether the command was sent before its predecessor had ended. */
   hasFollowed = false;
@@ -469,7 +471,8 @@ function noteReadBytes({ links }: OrderedCall, outcome: Outcome): void {
       queue.readBytes = bytes ??= outcome.kind === 'reply' ? textBytes(outcome.value) : 0;
 }
 
-/** The length of a command, and of the reply that it is expected to get; Infinity if it can't be chained. */
+/** The length of a command, and of the reply that it is expected to get; Infinity if it can't be
+ *  chained. */
 function chainBytesOf({ links, options, request }: OrderedCall): number {
   if (!(request instanceof Write || request instanceof Read)) return Number.POSITIVE_INFINITY;
   if (links.length > CHAINED_KEYS_MAX) return Number.POSITIVE_INFINITY;

@@ -7,12 +7,12 @@ import { type Sessions, Write } from './write.ts';
 export const OPEN_CHAIN: Uint8Array = encodeRequest(['ONCE', 'OPEN', 'ORDERED']);
 
 /**
- * A *chain* is an ordered session (kv/sessions/session-id.ts). The cluster applies each of its commands only
- * after the one before it, and stores every reply. So a write may follow a read without waiting: if the read
- * is refused, the write is refused too, and if its reply is lost, the session still has it.
+ * A *chain* is an ordered session (kv/sessions/session-id.ts). The cluster applies each of its commands
+ * only after the one before it, and stores every reply. So a write may follow a read without waiting: if
+ * the read is refused, the write is refused too, and if its reply is lost, the session still has it.
  *
- * A command that will never be applied leaves a *gap*. The client acknowledges no number from the gap on, so
- * no later command can be applied either.
+ * A command that will never be applied leaves a *gap*. The client acknowledges no number from the gap on,
+ * so no later command can be applied either.
  */
 export class Chain {
   readonly session: Session;
@@ -39,7 +39,8 @@ export class Chain {
   }
 }
 
-/** A read or write in a chain. It is sent only once. After that, the client can only ask for its outcome. */
+/** A read or write in a chain. It is sent only once. After that, the client can only ask for its
+ *  outcome. */
 export class ChainedCommand extends Write {
   readonly chain: Chain;
   private readonly isRead: boolean;

@@ -18,8 +18,8 @@ export const SESSION_ID_BYTES = 16;
 export const VOID_SESSION_ID: string = 'ff'.repeat(SESSION_ID_BYTES);
 /** The bit of byte 9 that marks the session of a forwarding follower (follower-sessions.ts). */
 const FOLLOWER_BIT = 0x80;
-/** The bits of an *ordered* session, which gateways and the library use. It shares the reserve of followers,
- *  and applies a command only after the one before it. So no retry can reorder a pipeline. */
+/** The bits of an *ordered* session, which gateways and the library use. It shares the reserve of
+ *  followers, and applies a command only after the one before it. So no retry can reorder a pipeline. */
 const ORDERED_BITS = 0xc0;
 
 /** Creates a session id from the log's clock and position. @param random two random numbers below 2^32 */

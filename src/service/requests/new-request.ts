@@ -60,8 +60,8 @@ export function newRequest(
   const request = new Request(
     requester,
     record,
-    // Later commands of a session may depend on a read, so a client must learn if it may have been applied.
-    // A gateway resends all of them under their numbers.
+    // Later commands of a session may depend on a read, so a client must learn if it may have been
+    // applied. A gateway resends all of them under their numbers.
     spec.isRead && (session === null || isGatewayCommandLink(connection)),
     redirectFormOf(connection, inline),
     services.now(),

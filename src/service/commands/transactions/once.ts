@@ -35,8 +35,8 @@ const onlyPops = error('ERR ONCE WAIT needs a blocking pop, or XREADGROUP with B
 const badAcknowledgement = error('ERR ACK must be below the sequence of the command');
 
 /**
- * `ONCE OPEN [ORDERED]`, `ONCE WAIT …` and `ONCE session sequence [ACK sequence] [command [arg ...]]`. OPEN needs
- * no log entry, because the first command of a session creates it.
+ * `ONCE OPEN [ORDERED]`, `ONCE WAIT …` and `ONCE session sequence [ACK sequence] [command [arg ...]]`.
+ * OPEN needs no log entry, because the first command of a session creates it.
  * @returns null if the command was submitted to the log
  */
 export function once(
