@@ -211,3 +211,36 @@ test('a follower whose log waits for space still saves the term of a new leader'
   assert.ok(currentTerm > oldTerm);
   world.until(() => replica!.view.raft!.status.durability.isTermDurable(currentTerm));
 });
+
+test('a snapshot that fails just before space is freed is judged by the space that it had', {
+  skip: slow,
+}, () => {
+  const world = new World(1, 1, limits);
+  const node = world.nodes[0]!;
+  const { disk } = node;
+  disk.capacityBytes = 24 * limits.segmentBytes;
+  world.startAll();
+  const client = world.client(world.elect());
+  world.upgraded();
+  for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK';) i++;
+  for (let i = 0; i < 500; i++) client.ask('PUBLISH', 'news', VALUE);
+  world.run(2000);
+
+  const { headroom } = (
+    node.replica as unknown as { context: { headroom: { failedWithBytes: number | null } } }
+  ).context;
+  assert.equal(headroom.failedWithBytes, null);
+  const snapshotBytes = Math.max(...[...disk.files.values()].map(({ size }) => size));
+  disk.capacityBytes = disk.usedBytes + Math.floor(0.95 * snapshotBytes);
+  failSnapshotsLate(world, disk, 20);
+  const { timesFull } = disk;
+  const deletes = world.client(node);
+  while (disk.timesFull === timesFull) {
+    deletes.send('DEL', 'y'.repeat(1000));
+    assert.ok(world.scheduler.nowMs < 60_000, 'no snapshot failed');
+    world.reaches(() => disk.timesFull > timesFull, 5);
+  }
+  disk.capacityBytes += 2 * snapshotBytes;
+  world.until(() => headroom.failedWithBytes !== null);
+  assert.ok(headroom.failedWithBytes! < snapshotBytes, `${headroom.failedWithBytes} bytes`);
+});
