@@ -356,13 +356,12 @@ export class History {
     lender: Lender = () => null,
   ): Changes {
     if (from < this.beginning) return { begin: this.firstRevision(last) };
+    if (from > last) return { changes: [], next: revision(from) };
     const changes: Change[] = [];
     const lent: LentChange[] = [];
     const isOwed: RecordTest = (bytes, at) => matches(bytes, at, prefix, database, filter);
-    const page = (end: Omit<Page, 'changes'>) =>
-      lent.length === 0
-        ? { changes, ...end }
-        : this.withValues({ changes, ...end }, lent, lender, isOwed);
+    const complete = (page: Page) =>
+      lent.length === 0 ? page : this.withValues(page, lent, lender, isOwed);
     let bytes = 0;
     let scannedBytes = 0;
     let scannedTo = from;
@@ -373,14 +372,14 @@ export class History {
         const revisionHere = readU64(block.bytes, at);
         if (revisionHere > scannedTo) {
           if (scannedBytes >= scanBytesMax)
-            return page({ next: revision(revisionHere), isCut: true });
+            return complete({ changes, next: revision(revisionHere), isCut: true });
           scannedTo = revisionHere;
         }
         if (revisionHere >= from) scannedBytes += length;
         if (revisionHere >= from && matches(block.bytes, at, prefix, database, filter)) {
           const isNew = changes.length > 0 && revisionHere > changes.at(-1)!.revision;
           if (isNew && (changes.length >= countMax || bytes >= bytesMax)) {
-            return page({ next: revision(revisionHere) });
+            return complete({ changes, next: revision(revisionHere) });
           }
           if (codeAt(block.bytes, at) === LENT) {
             lent.push(lentChange(lentRecordAt(block.bytes, at), revisionHere, changes.length));
@@ -392,7 +391,7 @@ export class History {
         at += length;
       }
     }
-    return page({ next: revision(Math.max(from, last + 1)) });
+    return complete({ changes, next: revision(last + 1) });
   }
 
   /** Completes the changes of a page that have borrowed their values. The page ends before a gap. */
