@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { allPages } from './documents.ts';
 
 /** The most written words in docs/. To make room for a new topic, shorten an old one. */
-const WORDS_MAX = 68_881;
+const WORDS_MAX = 67_400;
 
 /** A part of a page that `npm run docs` generates. It may be the whole page. */
 const GENERATED = /^<!-- ([\w-]+) -->$.*?^<!-- \/\1 -->$/gms;
