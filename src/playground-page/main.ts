@@ -183,7 +183,7 @@ byId('copy').addEventListener('click', async () => {
   setTimeout(() => setText(byId('copy'), 'Copy link'), COPIED_MS);
 });
 listenForShortcuts(keys);
-ignoreSecondClicks('.action, .link, .suggestion, .next-scene');
+ignoreSecondClicks('.action, .link, .suggestion:not(.command), .next-scene');
 byId('diagram').append(diagram.canvas.element);
 narrow.addEventListener('change', showAgain);
 addEventListener('hashchange', openAddress);

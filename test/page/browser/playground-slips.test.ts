@@ -144,6 +144,12 @@ describe('an attentive visitor of the playground', { skip: missingTool('chromium
     assert.doesNotMatch(page.url(), /start/);
   });
 
+  it('sends a suggested command with each of several quick clicks', async () => {
+    await visitor.open('scene=replication&at=60000');
+    await page.getByRole('button', { name: 'INCR visits', exact: true }).click({ clickCount: 3 });
+    await page.waitForURL(/(INCR.*){3}/);
+  });
+
   it('sees messages across the whole diagram after going back in a long run', async () => {
     await visitor.open('scene=free&at=100000');
     await shows('#clock', '100.000 s');
