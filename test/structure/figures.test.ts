@@ -12,6 +12,8 @@ const names = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));
 /** Counts of instructions don't depend on the machine's speed. */
 const timed = names.filter((name) => name !== 'instructions.txt');
 const BUSY_PERCENT_MAX = 10;
+const processorOf = (name: string) =>
+  /cores \((\w+)(?:\(R\))? (\w+)/.exec(savedRun(name))!.slice(1).join(' ');
 
 describe('the saved runs of benchmarks', () => {
   it('are all cited', () => {
@@ -20,16 +22,26 @@ describe('the saved runs of benchmarks', () => {
     assert.deepEqual(names.filter(isCited), names);
   });
 
-  it('come from one idle machine, which the README names', () => {
-    const machines = new Set<string>();
+  it('come from idle machines, which Performance names', () => {
+    const page = readFileSync(join(ROOT, 'docs/reference/performance.md'), 'utf8');
     for (const name of timed) {
-      const [, machine, busy] = /^(\d+ cores .*); (\d+) % busy before$/m.exec(savedRun(name)) ?? [];
+      const [, busy] = /; (\d+) % busy before$/m.exec(savedRun(name)) ?? [];
       assert.ok(Number(busy) <= BUSY_PERCENT_MAX, `${name}: ${busy} % busy`);
-      machines.add(machine!);
+      assert.ok(page.includes(processorOf(name)), name);
     }
-    assert.equal(machines.size, 1, [...machines].join('\n'));
-    const [, maker, model] = /cores \((\w+)(?:\(R\))? (\w+)/.exec([...machines][0]!)!;
-    assert.ok(readFileSync(join(ROOT, 'README.md'), 'utf8').includes(`${maker} ${model}`));
+  });
+
+  it('come from machines that the README names, where it cites them', () => {
+    const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
+    const cited = timed.filter((name) => readme.includes(`bench/results/${name})`));
+    assert.ok(cited.length > 0);
+    for (const name of cited) assert.ok(readme.includes(processorOf(name)), name);
+  });
+
+  it('come from the Node.js that Performance names', () => {
+    const page = readFileSync(join(ROOT, 'docs/reference/performance.md'), 'utf8');
+    const [, node] = /with Node\.js (\d+\.\d+)/.exec(page)!;
+    for (const name of timed) assert.ok(savedRun(name).includes(`, Node ${node}.`), name);
   });
 
   it('have one size of values, unless they are about large ones', () => {
@@ -40,35 +52,30 @@ describe('the saved runs of benchmarks', () => {
   });
 
   const tables = savedRun('peers.txt').split('\n\n');
-  const rate = (command: string, row: string, clients = '64 clients') => {
+  const rate = (command: string, row: string, clients: string) => {
     const table = tables.find((one) => one.startsWith(`${command}, ${clients}`))!;
     const [, figure] = new RegExp(`^${row}  +([\\d,]+)`, 'm').exec(table)!;
     return Number(figure!.replace(',', '')).toLocaleString('en-US', {
       maximumSignificantDigits: 2,
     });
   };
+  const SYSTEMS = ['DKVS, TLS, gateway', 'etcd \\S+, TLS', 'DKVS', 'etcd \\S+', 'Redis \\S+'];
 
-  it('have the rates of the recommended setup', () => {
-    const page = readFileSync(join(ROOT, 'docs/reference/performance.md'), 'utf8');
-    for (const command of ['SET', 'GET']) {
-      for (const clients of ['64 clients', '1 client']) {
-        const rates = ['DKVS, TLS, gateway', 'etcd \\S+, TLS'].map((row) =>
-          rate(command, row, clients),
-        );
-        const row = `| \`${command}\`, ${clients.replace(/^1/, 'one')} | ${rates.join(' | ')} |`;
-        assert.ok(page.includes(row), row);
-      }
-    }
-  });
-
-  it("have the rates of the README's table", () => {
-    const systems = ['DKVS', 'DKVS, gateway', 'etcd \\S+', 'Redis \\S+'];
-    const rows = [
-      systems.map((row) => rate('SET', row)),
-      systems.map((row) => rate('GET', row)),
-      systems.slice(0, 2).map((row) => rate('GET', `${row}, READS index`)),
-    ];
-    const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
-    for (const row of rows) assert.ok(readme.includes(`| ${row.join(' | ')} |`), row.join(' | '));
-  });
+  for (const [path, clients] of [
+    ['README.md', '64 clients'],
+    ['docs/reference/performance.md', '1 client'],
+  ] as const) {
+    it(`have the rates of ${clients} in ${path}`, () => {
+      const [table] = /^\| per second \|.*?\n\n/ms.exec(readFileSync(join(ROOT, path), 'utf8'))!;
+      const rows = table.trim().split('\n').slice(2);
+      assert.deepEqual(
+        rows.map((row) => row.match(/(?<=\| )[\d,]+(?= \|)/g)),
+        SYSTEMS.map((system) => [
+          rate('SET', system, clients),
+          rate('GET', system, clients),
+          ...(system.startsWith('DKVS') ? [rate('GET', `${system}, READS index`, clients)] : []),
+        ]),
+      );
+    });
+  }
 });
