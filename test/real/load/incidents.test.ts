@@ -369,7 +369,8 @@ describe('an operator', () => {
     assert.match(stderr, /is not included: it is busy or hangs.*script may be running/s);
     assert.match(io.stderr.text, /^Waiting for members that are busy/);
     thaw();
-    assert.match((await patient).stdout, /\(leader\)/);
+    // If the followers wake late, the leader steps down, and no member is marked as leader.
+    assert.match((await patient).stdout, /^(n\d[^:]*){3}: [\d,.]+ commands\/s/);
     await until(
       () => screen.stdout.text.includes('(leader)'),
       () => `tables in:\n${screen.stdout.text}`,
