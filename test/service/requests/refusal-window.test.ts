@@ -4,10 +4,17 @@ import { slow } from '../../amount.ts';
 import { show, smallLimits, World } from '../../replica/world.ts';
 
 const REFUSED_AFTER_MS = 1000;
+/** The library's pause between retries grows to at least this. */
+const BACKOFF_MS = 125;
 
 /** A leader whose log stays full for a little longer than a command waits for room. */
-function withFullLog(isOwnWrite: boolean, capability = 'ordered') {
-  const world = new World(7, 3, { ...smallLimits, uncommittedBytesMax: 1000 });
+function withFullLog(
+  isOwnWrite: boolean,
+  capability = 'ordered',
+  clientPipelineBytesMax = smallLimits.clientPipelineBytesMax,
+) {
+  const limits = { ...smallLimits, uncommittedBytesMax: 1000, clientPipelineBytesMax };
+  const world = new World(7, 3, limits);
   world.startAll();
   const leader = world.elect();
   world.upgraded();
@@ -58,6 +65,16 @@ describe('after a write of an ordered client was refused', () => {
     world.run(25);
     client.send('INCR', 'n');
     assert.deepEqual(replies(2), ['-TRYAGAIN', ':1']);
+  });
+
+  test('its retry succeeds if it is so long that the node has stopped reading behind it', () => {
+    const { world, client, replies } = withFullLog(false, 'ordered', 500);
+    const write = ['SET', 'long', 'x'.repeat(600)];
+    client.send(...write);
+    world.until(() => client.replies.length === 1);
+    world.run(BACKOFF_MS);
+    client.send(...write);
+    assert.deepEqual(replies(2), ['-TRYAGAIN', '+OK']);
   });
 
   test('the retry also succeeds after a transaction whose reply the node puts together itself', () => {

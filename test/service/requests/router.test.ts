@@ -265,7 +265,7 @@ describe('the window after a refusal', () => {
     const window = new RefusalWindow();
     window.received(10, false);
     window.received(20, true);
-    window.paused();
+    window.resumed(25);
     window.received(30, false);
     assert.equal(window.inputSinceMs, 10);
     window.received(40, false);
