@@ -67,7 +67,7 @@ describe('after a write of an ordered client was refused', () => {
     assert.deepEqual(replies(2), ['-TRYAGAIN', ':1']);
   });
 
-  test('its retry succeeds if it is so long that the node has stopped reading behind it', () => {
+  test('its retry succeeds even if each copy is long enough to pause the socket', () => {
     const { world, client, replies } = withFullLog(false, 'ordered', 500);
     const write = ['SET', 'long', 'x'.repeat(600)];
     client.send(...write);
