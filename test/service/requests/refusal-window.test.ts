@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { ClientInput } from '../../../src/service/connections/client-input.ts';
+import { RefusalWindow } from '../../../src/service/requests/refusal-window.ts';
 import { slow } from '../../amount.ts';
 import { show, smallLimits, World } from '../../replica/world.ts';
 
@@ -93,4 +95,19 @@ test('a refusal does not affect the later writes of other kinds of clients', () 
   world.until(() => client.replies.length === 1);
   client.send('INCR', 'n');
   assert.deepEqual(replies(2), ['-TRYAGAIN', ':1']);
+});
+
+test('input that is read right after a pause counts as old', () => {
+  const window = new RefusalWindow();
+  const node = {
+    clock: { now: () => 1000 },
+    limits: smallLimits,
+    clients: { ledger: { takesRequest: () => true } },
+  };
+  const input = new ClientInput({ pause() {}, resume() {} } as never, node, window);
+  window.received(10, false);
+  input.enter('stopped');
+  input.enter('parsing');
+  input.push(Buffer.from('PING\r\n'), 1001, false);
+  assert.equal(window.inputSinceMs, 10);
 });
