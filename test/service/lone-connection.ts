@@ -28,7 +28,6 @@ export class LoneConnection {
       stats: { commands: new CommandStats() },
       measurements: { isActive: false },
       now: () => 0,
-      clock: { now: () => 0 },
       outages: { read() {}, covers: () => false, missesReview: () => false },
       clients: {
         lingering: { spoke() {} },

@@ -1,5 +1,4 @@
 import type { Limits } from '../../base/limits.ts';
-import type { Clock } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
 import { type FitsMemory, RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
 import { HEAP } from '../requests/heap-use.ts';
@@ -7,7 +6,6 @@ import type { RefusalWindow } from '../requests/refusal-window.ts';
 import { InputBacklog } from './memory/input-backlog.ts';
 
 interface Node {
-  readonly clock: Pick<Clock, 'now'>;
   readonly limits: Limits;
   readonly clients: { readonly ledger: { readonly takesRequest: FitsMemory } };
 }
@@ -24,7 +22,6 @@ type Flow =
 /** The bytes that a client has sent, until they are commands. */
 export class ClientInput {
   private readonly stream: Stream;
-  private readonly clock: Node['clock'];
   private readonly parser: RespParser;
   private readonly window: RefusalWindow;
   /** The input that follows the parser's; null if there is none. */
@@ -34,9 +31,8 @@ export class ClientInput {
   /** What the parser held before `release`. */
   private releasedBytes = 0;
 
-  constructor(stream: Stream, { clients, clock, limits }: Node, window: RefusalWindow) {
+  constructor(stream: Stream, { clients, limits }: Node, window: RefusalWindow) {
     this.stream = stream;
-    this.clock = clock;
     this.parser = new RespParser(requestLimits(limits), clients.ledger.takesRequest);
     this.window = window;
   }
@@ -130,10 +126,10 @@ export class ClientInput {
     const before = this.flow;
     if (flow === before) return;
     this.flow = flow;
-    if (flow === 'stopped') this.stream.pause();
-    else if (before === 'stopped') {
-      this.window.resumed(this.clock.now());
-      this.stream.resume();
+    if (before === 'stopped') this.stream.resume();
+    else if (flow === 'stopped') {
+      this.window.paused();
+      this.stream.pause();
     }
   }
 }

@@ -2,10 +2,6 @@ import type { Reply } from '../../base/replies/reply.ts';
 
 /** A command that arrives this soon after a reply was written may have crossed it on the network. */
 const CROSSING_MS = 20;
-/** Bytes that have waited in the kernel are read this soon after a pause. Later ones count as new, or a
- *  client whose every command causes a pause would be refused for good. The library's retries wait longer
- *  than this in the end (client/calls/node-search.ts). */
-const REREAD_MS = 100;
 
 /**
  * Finds the commands that a client has sent before it could know that an earlier one was refused.
@@ -20,8 +16,10 @@ const REREAD_MS = 100;
 export class RefusalWindow {
   /** The connection's unread input, including the current command, has arrived at this time or later. */
   inputSinceMs = Number.NEGATIVE_INFINITY;
-  /** Until this time, the next input may have waited in the kernel while the socket was paused. */
-  private rereadUntilMs = Number.NEGATIVE_INFINITY;
+  /** Whether the socket was paused since its last input, so that bytes may have waited in the kernel. */
+  private wasPaused = false;
+  /** When the socket was read last. */
+  private readMs = Number.NEGATIVE_INFINITY;
   /** The request that was refused last, until its reply is written. */
   private unwritten: { readonly reply: Reply | null } | null = null;
   /** When the client will know of the latest refusal that was written. */
@@ -29,13 +27,14 @@ export class RefusalWindow {
 
   /** Called when input arrives. @param hasBacklog whether earlier input hasn't been dispatched yet */
   received(nowMs: number, hasBacklog: boolean): void {
-    if (!hasBacklog && nowMs > this.rereadUntilMs) this.inputSinceMs = nowMs;
-    this.rereadUntilMs = Number.NEGATIVE_INFINITY;
+    // The date advances even after a pause, because some clients cause one with every command.
+    if (!hasBacklog) this.inputSinceMs = this.wasPaused ? this.readMs : nowMs;
+    this.readMs = nowMs;
+    this.wasPaused = false;
   }
 
-  /** Called when the socket is read again after a pause. */
-  resumed(nowMs: number): void {
-    this.rereadUntilMs = nowMs + REREAD_MS;
+  paused(): void {
+    this.wasPaused = true;
   }
 
   /** Called before a request is refused. */

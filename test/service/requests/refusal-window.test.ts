@@ -6,8 +6,8 @@ import { slow } from '../../amount.ts';
 import { show, smallLimits, World } from '../../replica/world.ts';
 
 const REFUSED_AFTER_MS = 1000;
-/** The library's pause between retries grows to at least this. */
-const BACKOFF_MS = 125;
+/** Longer than a reply can cross a command. */
+const BACKOFF_MS = 25;
 
 /** A leader whose log stays full for a little longer than a command waits for room. */
 function withFullLog(
@@ -69,14 +69,16 @@ describe('after a write of an ordered client was refused', () => {
     assert.deepEqual(replies(2), ['-TRYAGAIN', ':1']);
   });
 
-  test('its retry succeeds even if each copy is long enough to pause the socket', () => {
+  test('its second retry succeeds even if each copy is long enough to pause the socket', () => {
     const { world, client, replies } = withFullLog(false, 'ordered', 500);
     const write = ['SET', 'long', 'x'.repeat(600)];
+    for (const count of [1, 2]) {
+      client.send(...write);
+      world.until(() => client.replies.length === count);
+      world.run(BACKOFF_MS);
+    }
     client.send(...write);
-    world.until(() => client.replies.length === 1);
-    world.run(BACKOFF_MS);
-    client.send(...write);
-    assert.deepEqual(replies(2), ['-TRYAGAIN', '+OK']);
+    assert.deepEqual(replies(3), ['-TRYAGAIN', '-TRYAGAIN', '+OK']);
   });
 
   test('the retry also succeeds after a transaction whose reply the node puts together itself', () => {
@@ -97,13 +99,9 @@ test('a refusal does not affect the later writes of other kinds of clients', () 
   assert.deepEqual(replies(2), ['-TRYAGAIN', ':1']);
 });
 
-test('input that is read right after a pause counts as old', () => {
+test('input that follows a pause counts as old, however late it is read', () => {
   const window = new RefusalWindow();
-  const node = {
-    clock: { now: () => 1000 },
-    limits: smallLimits,
-    clients: { ledger: { takesRequest: () => true } },
-  };
+  const node = { limits: smallLimits, clients: { ledger: { takesRequest: () => true } } };
   const input = new ClientInput({ pause() {}, resume() {} } as never, node, window);
   window.received(10, false);
   input.enter('stopped');

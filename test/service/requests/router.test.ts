@@ -265,9 +265,9 @@ describe('the window after a refusal', () => {
     const window = new RefusalWindow();
     window.received(10, false);
     window.received(20, true);
-    window.resumed(25);
+    window.paused();
     window.received(30, false);
-    assert.equal(window.inputSinceMs, 10);
+    assert.equal(window.inputSinceMs, 20);
     window.received(40, false);
     assert.equal(window.inputSinceMs, 40);
   });
