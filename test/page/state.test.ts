@@ -194,6 +194,16 @@ describe('what happened before the page was opened', () => {
   });
 });
 
+describe('a node that was cut off', () => {
+  it('is reported as reconnected, because it has never stopped', () => {
+    const events = new EventDetector();
+    const texts = (['cut-off', 'runs'] as const)
+      .map((condition) => clusterOf(leader, node('n1', { condition })))
+      .flatMap((cluster) => events.compare(cluster, 0).map(({ text }) => text));
+    assert.deepEqual(texts, ['n1 was reconnected']);
+  });
+});
+
 describe('a node that starts again', () => {
   it('is not reported as missing before it answers', () => {
     const events = new EventDetector();

@@ -43,6 +43,12 @@ describe('the tour', () => {
     }
   });
 
+  it('announces a kill only if another node can take over', () => {
+    assert.match(new Tour().follow(calm).text, /then kill the leader/);
+    const alone = { ...calm, nodes: calm.nodes.filter(({ role }) => role === 'leader') };
+    assert.equal(new Tour().follow(alone).text, 'Write something:');
+  });
+
   it('starts again if the value has changed', () => {
     for (const line of ['DEL b a', 'FLUSHALL', 'EXPLAIN SET a 2', 'GET a']) {
       const tour = afterWrite();

@@ -31,8 +31,7 @@ function showLogin(): void {
   // Hide the data once the login has become invalid.
   byId('browser').remove();
   byId('login').hidden = false;
-  byId('connection').hidden = true;
-  byId('lost').hidden = true;
+  for (const id of ['visitor', 'connection', 'lost']) byId(id).hidden = true;
 }
 
 class DataPage {

@@ -112,7 +112,9 @@ function changesOf(before: LiveNode, node: LiveNode): readonly Omit<ClusterEvent
   // A stopped node doesn't answer while it starts again. That isn't reported as a failure.
   const isStarting = before.condition !== 'runs' && node.condition === 'unreachable';
   if (before.condition !== node.condition && !isStarting) {
-    const words = node.wasKilled ? 'was killed' : changes[node.condition];
+    const isReconnected = before.condition === 'cut-off' && node.condition === 'runs';
+    const change = isReconnected ? 'was reconnected' : changes[node.condition];
+    const words = node.wasKilled ? 'was killed' : change;
     add(node.condition === 'runs' ? 'recovery' : 'trouble', words);
   }
   if (node.role === 'candidate' && (before.role !== 'candidate' || before.term !== node.term)) {

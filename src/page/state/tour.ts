@@ -95,8 +95,10 @@ export class Tour {
     }
     if (leader === null) return { text: 'The nodes are electing a leader …', offer: null };
     if (this.failure !== null) return this.failure;
-    if (write === null)
-      return { text: 'Write something, then kill the leader:', offer: FIRST_WRITE };
+    if (write === null) {
+      const text = voters === 1 ? 'Write something:' : 'Write something, then kill the leader:';
+      return { text, offer: FIRST_WRITE };
+    }
     if (write.stage === 'leader-failed') {
       return { text: `${leader} leads now. Read your value back:`, offer: `GET ${write.key}` };
     }

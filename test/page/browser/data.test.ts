@@ -388,6 +388,17 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     assert.doesNotMatch(await page.content(), /secret/);
   });
 
+  it('hides the data and the name of a user that gets disabled', async () => {
+    await run('ACL SETUSER bob on >pw ~* +@read');
+    const page = await site.open('/data', {
+      extraHTTPHeaders: { Authorization: `Basic ${btoa('bob:pw')}` },
+    });
+    await site.shows('#visitor', ['bob · read-only']);
+    await run('ACL SETUSER bob off');
+    await page.getByText('Log in to see the data').waitFor();
+    assert.doesNotMatch(await page.innerText('body'), /bob/);
+  });
+
   it('shows a restricted user only its keys, and lets it change only what it may', async () => {
     await run('ACL SETUSER ann on >pw ~app:* %R~shared:* +@read +@write -@dangerous');
     await run('MSET app:a 1 shared:b 2 secret:c 3');
