@@ -46,6 +46,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
     [
       'real/cli/explain',
       'real/client/held-keys',
+      'real/gateway/closed-clients',
       'real/gateway/neighbours',
       'real/gateway/overload',
       'real/gateway/short-timeouts',

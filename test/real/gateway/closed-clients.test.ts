@@ -9,6 +9,7 @@ import { PLAIN, production } from '../profile.ts';
 import { RawLink } from '../raw-link.ts';
 
 // Only a real socket is reset by a reply after it was closed, and loses the input that wasn't read.
+// A follower runs such a client's commands for only a second, so this file needs an idle machine.
 
 async function sendAndClose(endpoint: Endpoint, lines: readonly string[]): Promise<void> {
   const socket = await endpoint.dial();
