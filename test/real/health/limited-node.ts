@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { setting } from '../../amount.ts';
+import { reportProgress } from '../../runner/messages.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { defaultProfile } from '../default-profile.ts';
@@ -125,6 +126,7 @@ export class LimitedNode {
 
   report(when: string): void {
     this.t.diagnostic(`peak ${when}: ${Math.round(this.peakBytes / MIB)} MiB`);
+    reportProgress();
     this.assertHealthy();
   }
 

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { Prng } from '../../../../src/base/prng.ts';
 import { setting } from '../../../amount.ts';
 import { pick } from '../../../kv/generated/syntax.ts';
+import { reportProgress } from '../../../runner/messages.ts';
 import { firstSeed, seeds } from '../../../seeds.ts';
 import { sleep, until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
@@ -100,6 +101,7 @@ for (const { seed, mebibytes, actsPerRound } of TRIALS) {
       if (Math.max(...peaks) >= limitBytes) found.push(`the nodes have used ${peaksText}`);
       faults.push(...found.map((fault) => `${during}: ${fault}`));
       await untilReleased(cluster, leader);
+      reportProgress();
     }
 
     await Promise.all(polite.map((program) => program.stop()));
