@@ -389,14 +389,14 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
   });
 
   it('hides the data and the name of a user that gets disabled', async () => {
-    await run('ACL SETUSER bob on >pw ~* +@read');
+    await run('ACL SETUSER dora on >pw ~* +@read');
     const page = await site.open('/data', {
-      extraHTTPHeaders: { Authorization: `Basic ${btoa('bob:pw')}` },
+      extraHTTPHeaders: { Authorization: `Basic ${btoa('dora:pw')}` },
     });
-    await site.shows('#visitor', ['bob · read-only']);
-    await run('ACL SETUSER bob off');
+    await site.shows('#visitor', ['dora · read-only']);
+    await run('ACL SETUSER dora off');
     await page.getByText('Log in to see the data').waitFor();
-    assert.doesNotMatch(await page.innerText('body'), /bob/);
+    assert.doesNotMatch(await page.innerText('body'), /dora/);
   });
 
   it('shows a restricted user only its keys, and lets it change only what it may', async () => {
