@@ -137,6 +137,10 @@ export class StateMachine extends StateView {
     this.context.scriptEngine.limitCompiled(bytesMax);
   }
 
+  dropUnusedScripts(): void {
+    this.context.scriptEngine.dropUnusedCompiled();
+  }
+
   /** Gives up the buffers that are only kept for reuse. */
   dropSpares(): void {
     for (const keyspace of this.state.databases.all) keyspace.dropSpares();

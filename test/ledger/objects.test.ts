@@ -185,6 +185,26 @@ it('a node without headroom refuses a host that leaks connections, and no other'
   assert.equal(open('other'), '+PONG');
 });
 
+for (const [limitMib, residentMib, count] of [
+  [256, 200, 292],
+  [512, 450, 354],
+] as const)
+  it(`a node of ${limitMib} MiB takes as many TLS connections as can grow`, { skip: slow }, () => {
+    const memory = Object.assign(new SimMemory(() => 0), { limit: limitMib * 2 ** 20 });
+    const world = new GatewayWorld({
+      limits: defaultLimits,
+      prepare({ nodes }) {
+        for (const node of nodes) Object.assign(node, { memory, hasTls: true });
+      },
+    });
+    memory.residentBytes = () => residentMib * 2 ** 20;
+    world.run(1000);
+    const open = () => new Program(world, 'leaker', world.leader!.place).call('PING');
+    let taken = 0;
+    while (taken < 500 && open() === '+PONG') taken++;
+    assert.ok(Math.abs(taken - count) <= 3, `it took ${taken}`);
+  });
+
 it("the keys of waiting uploads don't keep them waiting", { skip: slow }, () => {
   const world = new GatewayWorld({
     limits: defaultLimits,

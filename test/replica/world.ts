@@ -67,6 +67,8 @@ export class Node {
   host: HostStats | null = null;
   /** The memory of its next start; null: it has no limit. */
   memory: Memory | null = null;
+  /** Whether its next start counts the memory of TLS. Nothing is encrypted. */
+  hasTls = false;
   readonly logs: LogLine[] = [];
   readonly trace: TraceEvent[] = [];
   replica: Replica | null = null;
@@ -193,6 +195,7 @@ export class World {
       follower: this.follower,
       sentinelPort: node.sentinelPort,
       announced: node.announced,
+      hasTls: node.hasTls,
       reads: this.reads,
       featureLevel: node.featureLevel,
       ...(node.host === null ? {} : { host: node.host }),

@@ -20,4 +20,6 @@ export interface ScriptEngine {
   run(source: string, call: ScriptCall): Reply;
   /** Limits the memory of the compiled scripts that are kept. No result depends on it. */
   limitCompiled(bytesMax: number): void;
+  /** See `CompiledScripts.dropUnused`. */
+  dropUnusedCompiled(): void;
 }

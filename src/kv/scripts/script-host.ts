@@ -196,6 +196,10 @@ class ScriptHost implements ScriptEngine {
     if (this.compiled.heapBytes > bytesMax) this.compiled = new CompiledScripts();
   }
 
+  dropUnusedCompiled(): void {
+    this.compiled.dropUnused();
+  }
+
   private compile(source: string): Compiled | Reply {
     const { entry, state } = this;
     const { luaEdition: edition, limitOnScriptFrames } = state.rules;
@@ -228,7 +232,7 @@ class ScriptHost implements ScriptEngine {
       const isTooLong = shebang.source.length > scriptLimits[this.edition].sourceBytesMax;
       return isTooLong ? limitError('sourceBytesMax', refusal.text) : refusal;
     }
-    const compiled = { sha: sha1Hex(bytesOf(source)), script, flags: shebang.flags };
+    const compiled = { sha: sha1Hex(bytesOf(source)), script, flags: shebang.flags, isUsed: true };
     this.compiled.add(source, compiled, this.compiledBytesMax);
     return compiled;
   }

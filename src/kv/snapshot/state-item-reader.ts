@@ -128,6 +128,14 @@ export class StateItemReader {
     return this.wait();
   }
 
+  /** Gives up the buffer that an earlier long item has left, unless the next one has begun to fill it. */
+  dropSpares(): void {
+    const { rest } = this;
+    if (this.bytes !== EMPTY_BYTES || 16 * rest.length >= rest.bytes.length) return;
+    rest.bytes = rest.bytes.slice(0, rest.length);
+    this.view = viewOf(EMPTY_BYTES);
+  }
+
   private get hasChunks(): boolean {
     if (this.unpushedBytes === null) return this.chunkBytesLeft > 0;
     return this.unpushedBytes + this.end - this.at > STREAM_TRAILER_BYTES;

@@ -60,6 +60,11 @@ export class StateVerifier {
     }
   }
 
+  /** See `StateItemReader.dropSpares`. */
+  dropSpares(): void {
+    this.reader.dropSpares();
+  }
+
   /** Whether a defect has been found already, whatever bytes follow. */
   get hasFailed(): boolean {
     return this.found !== null;

@@ -86,6 +86,10 @@ export class SnapshotTaker {
     this.raft = raft;
     this.snapshots = snapshots;
     this.drawDue(0);
+    context.memory.dropSnapshotSpares = () => {
+      this.taking?.verifier.dropSpares();
+      this.taking?.writer.dropSpares();
+    };
   }
 
   get isTaking(): boolean {
@@ -309,6 +313,8 @@ export class SnapshotTaker {
     }
     // A slice may be empty, if all of its keys have changed since the snapshot began.
     if (bytes.length > 0) writer.write(bytes);
+    // A long value is copied three times, which can fill a small node within one turn.
+    this.context.memory.run(this.context.options.clock.now());
     if (writer.pendingBytes < PENDING_BYTES_MAX) this.context.turns.soon();
   }
 

@@ -102,6 +102,11 @@ export class SnapshotWriter {
     });
   }
 
+  /** Gives up the blocks that are only kept for reuse. A long value leaves as many as it has filled. */
+  dropSpares(): void {
+    this.spares.length = 0;
+  }
+
   /** Stops, and removes the file. No callback follows. */
   abort(): void {
     if (this.over) return;

@@ -147,20 +147,37 @@ test('it checks the history of changes as loading does', () => {
   }
 });
 
+function liveBytes(): number {
+  new NodeMemory(null).collectGarbage();
+  return process.memoryUsage().arrayBuffers;
+}
+
 test('it keeps no copy of that history', { skip: slow }, () => {
   const machine = machineOfLevel(FEATURE_LEVEL);
   for (let round = 0; round < 200; round++) applyLines(machine, `SET key ${'v'.repeat(30_000)}`);
   const stream = streamOf(takeAll(machine.beginSnapshot()));
   assert.ok(stream.length > 6_000_000);
-  const liveBytes = () => {
-    new NodeMemory(null).collectGarbage();
-    return process.memoryUsage().arrayBuffers;
-  };
   const bytesBefore = liveBytes();
   const verifier = new StateVerifier();
   for (let at = 0; at < stream.length; at += 50_000) verifier.add(stream.subarray(at, at + 50_000));
   const bytes = liveBytes() - bytesBefore;
   assert.ok(bytes < 500_000, `it has taken ${bytes} bytes`);
   // This also keeps all three alive during the measurement.
+  assert.deepEqual([verifier.defect, defectOf(stream), machine.dataBytes > 0], [null, null, true]);
+});
+
+test('it gives up the buffer of a long value, but no unread byte', { skip: slow }, () => {
+  const machine = machineOfLevel(FEATURE_LEVEL);
+  applyLines(machine, `SET long ${'v'.repeat(3_000_000)}`);
+  for (let key = 0; key < 20; key++) applyLines(machine, `SET k${key} ${'v'.repeat(30_000)}`);
+  const stream = streamOf(takeAll(machine.beginSnapshot()));
+  const bytesBefore = liveBytes();
+  const verifier = new StateVerifier();
+  for (let at = 0; at < stream.length; at += 50_000) {
+    verifier.add(stream.subarray(at, at + 50_000));
+    verifier.dropSpares();
+  }
+  const bytes = liveBytes() - bytesBefore;
+  assert.ok(bytes < 500_000, `it has taken ${bytes} bytes`);
   assert.deepEqual([verifier.defect, defectOf(stream), machine.dataBytes > 0], [null, null, true]);
 });

@@ -25,6 +25,7 @@ class Process {
   garbage = 0;
   isGarbageYoung = false;
   drops = 0;
+  scriptDrops = 0;
   readonly collections: Collection[] = [];
   readonly returned: number[] = [];
   private nowMs = 0;
@@ -49,6 +50,10 @@ class Process {
   );
 
   limitCompiledScripts(): void {}
+
+  dropUnusedScripts(): void {
+    this.scriptDrops++;
+  }
 
   dropSpares(): void {
     this.drops++;
@@ -263,10 +268,25 @@ describe('the budget of the data', () => {
 
   it('drops the spare buffers before a full collection', () => {
     const process = new Process();
+    let snapshotDrops = 0;
+    process.budget.dropSnapshotSpares = () => snapshotDrops++;
     process.change(500, 500, 1000);
     process.garbage = 50;
     process.change(0, 0, 0);
     assert.deepEqual([process.collections, process.drops], [['young', 'full'], 1]);
+    assert.equal(snapshotDrops, 1);
+  });
+
+  it('drops unused scripts every ten seconds while the process uses its reserve', () => {
+    const process = new Process();
+    const dropsIn = (seconds: number) => {
+      for (let step = 0; step < 10 * seconds; step++) process.change(0, 0, 0);
+      return process.scriptDrops;
+    };
+    process.change(852, 852, 1110);
+    assert.equal(dropsIn(25), 0);
+    process.load = 20;
+    assert.equal(dropsIn(25), 3);
   });
 
   it('takes the memory of clients for garbage only once they have released it', () => {

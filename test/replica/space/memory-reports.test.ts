@@ -19,6 +19,7 @@ test("a node doesn't blame other programs for the pages of its deleted data", ()
     snapshotBytes: 0,
     dropSpares() {},
     limitCompiledScripts() {},
+    dropUnusedScripts() {},
   };
   const memory = {
     limitBytes: () => 300 * MIB,

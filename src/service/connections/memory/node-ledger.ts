@@ -26,6 +26,8 @@ import { TransactionTurns } from './transaction-turns.ts';
 
 /** Making this much of a reply takes as long as a step of a loop. */
 const BYTES_PER_STEP = 512;
+/** TLS buffers leave this much free besides the reserve, for a snapshot's copies of one long value. */
+const BESIDE_TLS_BYTES = 8 * 2 ** 20;
 
 const FULL = {
   buffers:
@@ -152,12 +154,12 @@ export class NodeLedger extends Ledger<ClientConnection> {
    *  would refuse connections that fit, and a lack of headroom alone may pass. A gateway isn't refused
    *  for the sockets of others. */
   isFullWith(sockets: number, links: number, isLink: boolean): boolean {
-    const { clientsBytesMax, headroomBytes } = this.memory;
-    const tlsBytes = this.hasTls ? sockets * HEAP.tls : 0;
-    const socketBytes = isLink ? 0 : tlsBytes + sockets * HEAP.connection;
-    const bytes = socketBytes + links * HEAP.connection;
+    const { clientsBytesMax, headroomBytes, safeBytes } = this.memory;
+    const tlsBytes = this.hasTls && !isLink ? sockets * HEAP.tls : 0;
+    const bytes = tlsBytes + (links + (isLink ? 0 : sockets)) * HEAP.connection;
+    if (bytes <= CONNECTIONS_SHARE * clientsBytesMax) return false;
     // The buffers of TLS double with the first long request, and no account can take them back.
-    return headroomBytes < (isLink ? 0 : tlsBytes) && bytes > CONNECTIONS_SHARE * clientsBytesMax;
+    return headroomBytes < tlsBytes || (tlsBytes > 0 && safeBytes < tlsBytes + BESIDE_TLS_BYTES);
   }
 
   /** Whether a request with this many arguments and bytes would have room if it were alone. */
