@@ -54,6 +54,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/gateway/subscribers/burst',
       'real/gateway/subscribers/crowd',
       'real/gateway/trunks/busy-leader',
+      'real/health/careless/',
       'real/health/memory-clients',
       'real/health/memory-collections',
       'real/health/memory-elections',
